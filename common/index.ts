@@ -3,6 +3,7 @@ export * from './amounts.ts';
 export * from './bounds.ts';
 export * from './clock.ts';
 export * from './crc/crc.ts';
+export { Crc64Nvme } from './crc/crc64.ts';
 export * from './crypto/aes-gcm.ts';
 export * from './disk.ts';
 export * from './documents/files.ts';

@@ -62,7 +62,7 @@ export function wasmModule(functions: readonly EncodedFunction[]): Uint8Array<Ar
   ]);
 }
 
-export const wasmType = { i32: 0x7f, v128: 0x7b };
+export const wasmType = { i32: 0x7f, i64: 0x7e, v128: 0x7b };
 
 export const wasmOp = {
   loop: [0x03, 0x40],
@@ -76,6 +76,8 @@ export const wasmOp = {
   lessUnsigned: [0x49],
   load: (offset: number) => wasmVector(0x00, 4, ...unsigned(offset)),
   store: (offset: number) => wasmVector(0x0b, 4, ...unsigned(offset)),
+  load64: (offset: number) => [0x29, 3, ...unsigned(offset)],
+  store64: (offset: number) => [0x37, 3, ...unsigned(offset)],
 };
 
 /** A 128-bit SIMD instruction. */

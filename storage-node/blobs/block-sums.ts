@@ -57,13 +57,7 @@ export class BlockSums {
 
   private add(chunk: Buffer): void {
     this.length += chunk.length;
-    let at = 0;
-    if (this.filled === 0 && chunk.length >= 2 * blockBytes) {
-      at = chunk.length - (chunk.length % blockBytes);
-      const whole = crc32cOfBlocks(chunk.subarray(0, at));
-      for (let from = 0; from < whole.length; from += 4) this.sums.push(whole.readUInt32LE(from));
-    }
-    while (at < chunk.length) {
+    for (let at = 0; at < chunk.length; ) {
       const take = Math.min(blockBytes - this.filled, chunk.length - at);
       this.open = crc32c(chunk.subarray(at, at + take), this.open);
       this.filled += take;

@@ -63,9 +63,6 @@ proxy/s3/config/object-lock.ts:
   'lockOfWrite: until !== undefined -> true': Type. `checkBoth` has refused a mode without a date.
 
 storage-node/blobs/block-sums.ts:
-  'add: chunk.length >= 2 * blockBytes -> >': Shortcut. The loop computes the same checksums.
-  'add: chunk.length >= 2 * blockBytes -> true': Shortcut. The loop computes the same checksums.
-  'add: this.filled === 0 && chunk.length >= 2 * blockBytes -> false': Shortcut. The loop computes the same checksums.
   'sumsOf: chunks.length === 1 -> false': Shortcut. `BlockSums` builds the same table.
   'sumsOf: only.length < sharedBytesMin -> <=': Shortcut. `BlockSums` builds the same table.
   'sumsOf: only !== undefined && only.length > 0 && only.length < sharedBytesMin -> false': Shortcut. `BlockSums` builds the same table.

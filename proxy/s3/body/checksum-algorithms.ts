@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from '@node-rs/crc32';
 import type { IHasher } from 'hash-wasm';
-import { crc32c } from '#common';
+import { Crc64Nvme, crc32c } from '#common';
 
 export const checksumAlgorithms = [
   ...(['crc32', 'crc32c', 'crc64nvme', 'sha1', 'sha256'] as const),
@@ -49,6 +49,8 @@ export async function loadChecksum(algorithm: ChecksumAlgorithm): Promise<StartC
       return () => runningCrc((data, state) => crc32(data, state));
     case 'crc32c':
       return () => runningCrc((data, state) => crc32c(data, state));
+    case 'crc64nvme':
+      return () => new Crc64Nvme();
     case 'sha1':
     case 'sha256':
     case 'sha512':
@@ -79,7 +81,6 @@ function runningCrc(step: (data: Buffer, state: number) => number): RunningCheck
 }
 
 const factories = {
-  crc64nvme: async () => (await import('hash-wasm')).createCRC64('9a6c9329ac4bc9b5'),
   xxhash64: async () => (await import('hash-wasm')).createXXHash64(),
   xxhash3: async () => (await import('hash-wasm')).createXXHash3(),
   xxhash128: async () => (await import('hash-wasm')).createXXHash128(),
