@@ -3,8 +3,8 @@
  * stored bytes. Every body and every part has its own IV, so no counter is reused.
  */
 import type { Buffer } from 'node:buffer';
-import { type Cipheriv, createCipheriv, createHash, type Hash, hash } from 'node:crypto';
-import { giveBack, lendForeign } from '#common';
+import { type Cipheriv, createCipheriv, createHash, hash } from 'node:crypto';
+import { alignedPool, Filling, giveBack, lendForeign } from '#common';
 import type { BodySource } from '../object-service.ts';
 
 export interface BodyKey {
@@ -15,6 +15,8 @@ export interface BodyKey {
 }
 
 const blockBytes = 16;
+/** Node.js allocates the output of each step. Memory of this size stays in the CPU cache. */
+const stepBytes = 64 * 1024;
 
 function counterAt(iv: Buffer, blocks: number): Buffer {
   let value = BigInt(`0x${iv.toString('hex')}`) + BigInt(blocks);
@@ -50,32 +52,46 @@ export function encryptBody(key: BodyKey, body: Buffer | BodySource): BodySource
     const md5 = hash('md5', body);
     return { [Symbol.asyncIterator]: () => once(cipherBuffer(key, body)), md5: () => md5 };
   }
-  const { md5 } = body;
-  if (md5 !== undefined)
-    return { [Symbol.asyncIterator]: () => cipherStream(key, body), md5: () => md5.call(body) };
+  const { nextChunk } = body;
+  const knownMd5 = body.md5?.bind(body);
   const digest = createHash('md5');
-  return {
-    [Symbol.asyncIterator]: () => cipherStream(key, summed(body, digest)),
-    md5: () => digest.digest('hex'),
+  const cipher = cipherAt(key, 0);
+  const encrypt = (chunk: Buffer): Buffer => {
+    if (knownMd5 === undefined) digest.update(chunk);
+    return chunk.length > stepBytes ? encipheredIntoPool(cipher, chunk) : enciphered(cipher, chunk);
   };
+  const encrypted: BodySource = {
+    async *[Symbol.asyncIterator]() {
+      for await (const chunk of body) yield encrypt(chunk);
+    },
+    md5: knownMd5 ?? (() => digest.digest('hex')),
+  };
+  if (nextChunk !== undefined)
+    encrypted.nextChunk = async (sizeOf) => {
+      const chunk = await nextChunk.call(body, sizeOf);
+      return chunk && encrypt(chunk);
+    };
+  return encrypted;
 }
 
 async function* once(bytes: Buffer): AsyncGenerator<Buffer, void, undefined> {
   yield bytes;
 }
 
-async function* summed(
-  body: AsyncIterable<Buffer>,
-  digest: Hash,
-): AsyncGenerator<Buffer, void, undefined> {
-  for await (const chunk of body) {
-    digest.update(chunk);
-    yield chunk;
-  }
-}
-
 function enciphered(cipher: Cipheriv, chunk: Buffer): Buffer {
   const bytes = lendForeign(cipher.update(chunk));
   giveBack(chunk);
   return bytes;
+}
+
+/** The result is aligned, so that the devices write it without another copy. */
+function encipheredIntoPool(cipher: Cipheriv, chunk: Buffer): Buffer {
+  const bytes = Filling.aligned(alignedPool, chunk.length);
+  for (let at = 0; at < chunk.length; at += stepBytes) {
+    const step = enciphered(cipher, chunk.subarray(at, at + stepBytes));
+    bytes.append(step);
+    giveBack(step);
+  }
+  giveBack(chunk);
+  return bytes.finish();
 }
