@@ -23,6 +23,7 @@ export * from './kept-memory.ts';
 export * from './lent-buffers.ts';
 export * from './log.ts';
 export { AlignedPool, alignedPool, isAligned } from './memory/aligned-pool.ts';
+export { allocateSmallPages } from './memory/aligned-region.ts';
 export * from './memory/canaries.ts';
 export type { Connection } from './memory/connection-memory.ts';
 export * from './memory/filling.ts';

@@ -28,6 +28,12 @@ export const allocateRegion: AllocateRegion = (bytes, wantsHugePages) => {
   return allocate(bytes, wantsHugePages);
 };
 
+/**
+ * For memory that a device fills only once. A hypervisor takes free huge pages back from its guest,
+ * and a new one then costs ten times as much as the same amount in small pages.
+ */
+export const allocateSmallPages: AllocateRegion = (bytes) => allocateRegion(bytes, false);
+
 /** Without koffi, only WebAssembly memory is known to be aligned. */
 export const allocateWasmRegion: AllocateRegion = (bytes) => {
   try {

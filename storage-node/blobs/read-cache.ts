@@ -9,7 +9,14 @@
  * The cache and each borrower share one loan, so memory is reused only after all have returned it.
  */
 
-import { AlignedPool, type Clock, giveBack, shareLoan, type Timer } from '#common';
+import {
+  AlignedPool,
+  allocateSmallPages,
+  type Clock,
+  giveBack,
+  shareLoan,
+  type Timer,
+} from '#common';
 import { PageSums } from './page-sums.ts';
 
 export interface ReadCacheOptions {
@@ -49,7 +56,7 @@ export class ReadCache {
     this.readBytesMin = readBytesMin;
     this.pageSums = bytesMax > 0 ? new PageSums(bytesMax / 4) : undefined;
     this.clock = clock;
-    this.pool = new AlignedPool(bytesMax);
+    this.pool = new AlignedPool(bytesMax, allocateSmallPages);
     this.bytesMax = bytesMax;
   }
 
