@@ -12,12 +12,12 @@ export interface Mapping {
 
 const readAndWrite = 3;
 const shared = 1;
-const populate = 0x8000;
 const exclusive = 2;
 const withoutWaiting = 4;
 const noAccess = 0;
 const fixed = 0x10;
 const privateAnonymous = 0x22;
+const populateForWriting = 23;
 const collapse = 25;
 const failed = -1;
 
@@ -38,35 +38,35 @@ function load(): Mapping {
   );
   const madvise = system.func('int madvise(uintptr_t at, size_t bytes, int advice)');
   const flock = system.func('int flock(int fd, int operation)');
-  let collapsing = Promise.resolve<unknown>(undefined);
-  /**
-   * Direct writes pin huge pages much faster. It copies the memory, so one thread does it; if the
-   * kernel refuses, the small pages stay.
-   */
-  const useHugePages = (memory: ArrayBuffer, at: number): void => {
-    const bytes = memory.byteLength - (memory.byteLength % hugePageBytes);
-    if (bytes === 0) return;
-    // The callback keeps the memory mapped until the call has ended.
-    const run = (done: (bytes: number) => void) =>
-      madvise.async(at, bytes, collapse, () => done(memory.byteLength));
-    collapsing = collapsing.then(() => new Promise(run));
+  /** Huge pages cost a twentieth as much to allocate, and direct writes pin them much faster. */
+  const useHugePages = (file: number, at: number, bytes: number): void => {
+    const hugeBytes = bytes - (bytes % hugePageBytes);
+    // The kernel collapses only a range that has a page. If it refuses, small pages are used.
+    for (let offset = 0; offset < hugeBytes; offset += hugePageBytes) allocate(file, offset, 1);
+    madvise(at, hugeBytes, collapse);
+  };
+  /** Without allocation, a write to the memory would end the process on a full file system. */
+  const mapAt = (at: number, file: number, bytes: number): boolean => {
+    if (allocate(file, bytes - 1, 1) !== 0) return false;
+    if (Number(mmap(at, bytes, readAndWrite, shared | fixed, file, 0)) === failed) return false;
+    useHugePages(file, at, bytes);
+    if (allocate(file, 0, bytes) !== 0) return false;
+    madvise(at, bytes, populateForWriting);
+    return true;
   };
   return {
     map(file, bytes) {
-      // Without this a write to the memory would end the process when the file system is full.
-      if (allocate(file, 0, bytes) !== 0) return undefined;
       const reservedBytes = bytes + hugePageBytes;
       const reserved = Number(mmap(0, reservedBytes, noAccess, privateAnonymous, -1, 0));
       if (reserved === failed) return undefined;
       const at = Math.ceil(reserved / hugePageBytes) * hugePageBytes;
-      if (Number(mmap(at, bytes, readAndWrite, shared | populate | fixed, file, 0)) === failed) {
+      if (!mapAt(at, file, bytes)) {
         unmap([[reserved, reservedBytes]]);
         return undefined;
       }
       const memory = koffi.view(BigInt(at), bytes);
       markAligned(memory);
       unmapWhenCollected(memory, [reserved, reservedBytes]);
-      useHugePages(memory, at);
       return Buffer.from(memory);
     },
     lock: (file) => flock(file, exclusive | withoutWaiting) === 0,
