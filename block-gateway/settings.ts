@@ -50,7 +50,7 @@ export const blockGatewaySettings = declareSettings({
     min: 0,
     max: 100,
     about:
-      'Pause after a segment upload, as a multiple of its duration. Applies only while memory is plentiful and no request is waiting.',
+      'Pause after a segment upload, as a multiple of its duration. Applies only while memory is plentiful and no request is waiting, and not to sequential writes.',
   },
   writeBackMs: {
     type: 'integer',

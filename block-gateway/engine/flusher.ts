@@ -79,6 +79,7 @@ export class Flusher implements SegmentListener {
     const newest = queue.unstored.at(-1);
     if (!isRefusing && newest !== undefined && isCheaperToUpload(newest)) queue.seal();
     else queue.freeze();
+    queue.pace.unflushedFrom = queue.newest + 1;
     this.rounds++;
     const logged = await this.writeLog(isRefusing);
     if (!logged) await this.drain();

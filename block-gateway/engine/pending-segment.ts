@@ -9,6 +9,7 @@ import { findColdBlocks } from './segments/compression.ts';
 import { capacityOf } from './segments/segment-buffer.ts';
 import { type SegmentExtent, segmentHeaderBytes } from './segments/segment-format.ts';
 import type { Segment } from './segments/segments.ts';
+import { sectorBytes } from './units.ts';
 
 /** A write may add a timestamp entry as well as its own. */
 const spareEntries = 2;
@@ -42,6 +43,9 @@ export class PendingSegment {
   /** The value of the last timestamp entry. */
   notedMs = 0;
   usedBytes: number;
+  /** The writes that did not begin where the previous one ended. */
+  jumps = 0;
+  private nextSector: number | undefined;
   /** False if its moved data was only put in order, and is as likely to be read as any other. */
   mayBeCold = true;
   /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
@@ -107,6 +111,13 @@ export class PendingSegment {
     assert(this.segment.headerBytes === 0, 'nothing is added to a sealed segment');
     this.entries.add(start, sectors, kind);
     this.record?.add(start, sectors, kind);
+  }
+
+  /** Counts the data of a write that `add` has recorded. */
+  fill(start: number, sectors: number): void {
+    if (start !== (this.nextSector ?? start)) this.jumps++;
+    this.nextSector = start + sectors;
+    this.usedBytes += sectors * sectorBytes;
   }
 
   /** Decides on compression now, because a checkpoint may list the segment before its upload. */

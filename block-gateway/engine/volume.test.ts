@@ -199,9 +199,9 @@ describe('a volume', () => {
       clock,
     });
     const owner = { yieldBuffer: () => undefined };
-    const taken = Array.from({ length: 8 }, () => pool.take(owner));
+    const taken = Array.from({ length: 8 }, () => pool.take(owner, 'early'));
     expect(taken.every((buffer) => buffer !== undefined)).toBe(true);
-    expect(pool.take(owner)).toBeUndefined();
+    expect(pool.take(owner, 'early')).toBeUndefined();
     expect(pool.pressure).toBe(1);
     for (const buffer of taken) if (buffer !== undefined) pool.giveBack(buffer);
     await clock.advance(500);

@@ -177,6 +177,7 @@ export class Volume {
   /** False if the read would have to wait. The content of `target` is then undefined. */
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
     this.check(offset, length);
+    this.context.buffers.expectsReads = true;
     this.readAhead.noteRead(offset, length);
     this.bootSet.noteRead(offset, length);
     return this.reader.readNow(offset, length, target, at);

@@ -36,8 +36,9 @@ test('writes beyond the buffer memory are throttled evenly to the upload rate', 
   let written = 0;
   const writer = async () => {
     while (written < sizeBytes) {
-      const offset = written;
       written += data.length;
+      // Backwards, because a stream waits for its uploads and never fills the memory.
+      const offset = sizeBytes - written;
       const begunMs = world.clock.monotonicMs();
       if (!volume.writeNow(offset, data, 0, data.length))
         await volume.write(offset, data, 0, data.length);

@@ -56,7 +56,7 @@ export class Writer {
       this.overwrite({ start, sectors, source, from }, oldest);
       return true;
     }
-    const open = queue.withSpace(length, !isGuests);
+    const open = queue.withSpace(length, !isGuests, start);
     if (open === undefined) return false;
     // An overwrite of moved data would inherit its birth, and backups would miss the change.
     if (!isGuests) open.segment.isOverwritable = false;
@@ -75,7 +75,7 @@ export class Writer {
     const start = offset / sectorBytes;
     const sectors = length / sectorBytes;
     if (queue.isReserved || queue.group.oldestOf(start, sectors) !== undefined) return undefined;
-    const open = queue.withSpace(length);
+    const open = queue.withSpace(length, false, start);
     if (open === undefined) return undefined;
     // The write may never arrive. A segment without entries would be left out of the log, and
     // recovery would stop at that gap.
@@ -106,7 +106,7 @@ export class Writer {
     state.map.put(start, sectors, open.segment.slot, open.usedBytes / sectorBytes);
     open.segment.liveSectors += sectors;
     state.segments.liveSectors += sectors;
-    open.usedBytes += sectors * sectorBytes;
+    open.fill(start, sectors);
     if (kind === dataEntry) this.writtenBytes += sectors * sectorBytes;
     queue.noteWrite();
   }

@@ -65,10 +65,11 @@ test.each([0, 1000])('its own later data is freed at once (retention: %i)', asyn
 });
 
 test('of the checkpoints in its history, only that of the clone stays', async () => {
-  const cloud = await PinnedCloud.start();
+  // One checkpoint for each round, and far enough apart that the history keeps them all.
+  const cloud = await PinnedCloud.start({ checkpointSegments: segments });
   const parent = await cloud.create({ retentionS: 1000 });
   const writeAndClose = (stamp: number) =>
-    cloud.write(parent, stamp).then(() => cloud.clock.advance(30_000));
+    cloud.write(parent, stamp).then(() => cloud.clock.advance(70_000));
   for (const stamp of [2, 3, 4, 5, 1]) await writeAndClose(stamp);
   const clone = await cloud.create({ from: { volume: parent } });
   await writeAndClose(6);

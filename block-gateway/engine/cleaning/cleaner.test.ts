@@ -1,6 +1,6 @@
 // @slow
 import { describe, expect, test } from 'vitest';
-import { Failure } from '#common';
+import { Failure, seededRandom } from '#common';
 import { AgedVolume, agingSettings, page } from '../../testing/aged-volume.ts';
 
 const pages = 2048;
@@ -122,12 +122,18 @@ test('a snapshot has a quarter of its data copied at most, however often it is o
 });
 
 test('a guest that overwrites data in memory is not made to upload it', async () => {
-  const aged = await AgedVolume.filled(pages, { segmentBuffersMax: 24, volumeSegmentsMax: 24 });
-  aged.world.delays = aged.random;
-  const before = aged.io.putBytes;
-  for (let done = 0; done < 12 * 512; done++) {
-    await aged.write(done % 512);
-    if (done % 64 === 0) await aged.world.clock.advance(50);
+  // The delays decide whether a checkpoint falls into the first laps, so the mean counts.
+  const seeds = [1, 2, 3, 4];
+  let putBytes = 0;
+  for (const seed of seeds) {
+    const aged = await AgedVolume.filled(pages, { segmentBuffersMax: 24, volumeSegmentsMax: 24 });
+    aged.world.delays = seededRandom(seed);
+    const before = aged.io.putBytes;
+    for (let done = 0; done < 12 * 512; done++) {
+      await aged.write(done % 512);
+      if (done % 64 === 0) await aged.world.clock.advance(50);
+    }
+    putBytes += aged.io.putBytes - before;
   }
-  expect(aged.io.putBytes - before).toBeLessThan(3 * 512 * page);
+  expect(putBytes / seeds.length).toBeLessThan(3 * 512 * page);
 });

@@ -7,6 +7,12 @@ export interface BufferOwner {
   yieldBuffer(): void;
 }
 
+/**
+ * When the pool allocates a buffer: before it reuses one, so that recent writes are read from
+ * memory; only if none is unused; or not at all.
+ */
+export type Growth = 'early' | 'late' | 'never';
+
 export interface SegmentMemory {
   /** Undefined if memory is exhausted. With `must`, it always succeeds. */
   make(must: boolean): Buffer | undefined;
@@ -42,6 +48,8 @@ export class BufferPool {
   private trimming: Timer | undefined;
   private takenMs = 0;
   allocated = 0;
+  /** False from when an idle process empties the pool until a guest reads. */
+  expectsReads = true;
   private free: Buffer[] = [];
   private readonly reusable = new Set<Segment>();
   private readonly owners = new Set<BufferOwner>();
@@ -60,7 +68,13 @@ export class BufferPool {
   shrink(): number {
     const { allocated, options } = this;
     if (options.clock.monotonicMs() - this.takenMs >= options.idleMs) this.trim(0);
+    if (this.allocated < allocated) this.expectsReads = false;
     return (allocated - this.allocated) * this.bufferBytes;
+  }
+
+  /** Whether another buffer would be retained, and is likely to serve reads. */
+  get isWorthGrowing(): boolean {
+    return this.expectsReads && this.allocated < this.keptMax;
   }
 
   /** Sets this pool's share of its limits. Throttling frees the buffers that exceed it. */
@@ -111,17 +125,17 @@ export class BufferPool {
     this.owners.delete(owner);
   }
 
-  /** If all buffers are in use, makes other volumes seal their segments and returns undefined. */
-  take(owner: BufferOwner): Buffer | undefined {
+  /** Undefined if there is none. At the limit, other volumes then seal their segments. */
+  take(owner: BufferOwner, growth: Growth): Buffer | undefined {
     this.takenMs = this.options.clock.monotonicMs();
     // One unused buffer stays, so that writes slow down after `resize` and do not stall.
     this.trim(Math.max(this.buffersMax, this.inUse + 1));
     const spare = this.free.pop();
     if (spare !== undefined) return spare;
-    // Grow to `keptMax` before reusing buffers, so that recent writes are read from memory.
-    const early = this.allocated < this.keptMax ? this.make() : undefined;
+    const early = growth === 'early' && this.allocated < this.keptMax ? this.make() : undefined;
     const reused = early === undefined ? this.takeReusable() : undefined;
     if (reused !== undefined) poison(reused);
+    if (growth === 'never') return reused;
     const buffer = early ?? reused ?? this.make();
     if (buffer !== undefined) return buffer;
     for (const other of this.owners) if (other !== owner) other.yieldBuffer();

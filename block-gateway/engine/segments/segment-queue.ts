@@ -22,6 +22,7 @@ import type { SegmentExtent } from './segment-format.ts';
 import type { Segment } from './segments.ts';
 import { fullGraceMs, storeFull } from './store-space.ts';
 import { StoredMark } from './stored-mark.ts';
+import { StreamPace } from './stream-pace.ts';
 
 export interface SegmentQueueOptions {
   readonly context: EngineContext;
@@ -63,6 +64,7 @@ const windDownShare = 0.25;
 
 export class SegmentQueue implements BufferOwner {
   readonly group: WriteGroup;
+  readonly pace: StreamPace;
   private readonly all: PendingSegment[] = [];
   private open: PendingSegment | undefined;
   /** Sealed segments that the uploader has not taken yet. */
@@ -97,6 +99,7 @@ export class SegmentQueue implements BufferOwner {
     this.volume = volumeIdBytes(volumeId);
     this.group = new WriteGroup(state, context.clock);
     this.stored = new StoredMark(first - 1);
+    this.pace = new StreamPace(context, state, first);
     this.nextNumber = first;
     this.previous = options.previous;
     context.buffers.join(this);
@@ -201,16 +204,18 @@ export class SegmentQueue implements BufferOwner {
   /**
    * The open segment, or a new one, with space for `bytes`. Undefined if no buffer is available.
    * `freesSpace` marks a trim or moved data, which may use memory beyond the pool.
+   * `start` is the first sector of the write.
    */
-  withSpace(bytes: number, freesSpace = false): PendingSegment | undefined {
+  withSpace(bytes: number, freesSpace = false, start?: number): PendingSegment | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
     this.open?.revoke();
     if (this.open?.fits(bytes, fileBytes) === true) return this.open;
+    if (start !== undefined) this.pace.noteOverflow(start, this.newest);
     this.sealOpen();
     const isCrowded =
       this.all.length >= Math.min(context.settings.volumeSegmentsMax, this.windDownLimit);
-    const pooled = isCrowded ? undefined : context.buffers.take(this);
+    const pooled = isCrowded ? undefined : this.pace.take(this, freesSpace ? 0 : this.all.length);
     const buffer = pooled ?? (freesSpace ? this.spare(bytes) : undefined);
     if (buffer === undefined) {
       this.freeze();
@@ -288,6 +293,7 @@ export class SegmentQueue implements BufferOwner {
     open.seal(context.settings.compressReclaimed && open.mayBeCold);
     state.segments.dataSectors += open.usedBytes / sectorBytes;
     this.previous = open.extent;
+    this.pace.noteSealed(open);
     this.sealed.push(open);
     this.notifyReady();
     if (this.failure !== undefined) return;
@@ -359,6 +365,7 @@ export class SegmentQueue implements BufferOwner {
     for (const listener of this.listeners) listener.onStored?.(pending);
     if (pending.uploads === 0) this.keepBuffer(pending);
     this.stored.note(segment.number);
+    this.pace.noteStored();
   }
 
   /** Records that an upload no longer reads the segment's buffer. */
@@ -392,9 +399,9 @@ export class SegmentQueue implements BufferOwner {
     else buffers.giveBack(buffer);
   }
 
-  /** At the limit of a wind-down, writes wait for uploads too. */
+  /** A stream waits for uploads too, and so do writes at the limit of a wind-down. */
   get isAwaited(): boolean {
-    return this.stored.isAwaited || this.all.length >= this.windDownLimit;
+    return this.stored.isAwaited || this.pace.isStreaming || this.all.length >= this.windDownLimit;
   }
 
   /** Resolves when all segments up to `number` are stored. */
@@ -463,6 +470,7 @@ export class SegmentQueue implements BufferOwner {
     this.failure = failure;
     this.open?.revoke();
     this.idleTimer?.cancel();
+    this.pace.close();
     this.options.context.buffers.leave(this);
     this.ending.abort(failure);
     this.refuseWaiters(failure);
