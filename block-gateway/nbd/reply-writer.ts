@@ -10,6 +10,7 @@ import {
   Failure,
   giveBack,
   hasCanaries,
+  LentBuffers,
   lendForeign,
   plantCanaries,
   poison,
@@ -20,12 +21,15 @@ import type { StatusRun } from './exports.ts';
 
 const bufferBytes = 1024 * 1024 + 4096;
 const sparesMax = 24;
+/** The unused memory that is kept for requests of other sizes. */
+const otherBytesMax = 32 * 1024 * 1024;
 /** Copying a reply up to this size into the batch costs less than a write of its own. */
 const copiedBytesMax = 33 * 1024;
 
 /** Pooled buffers for replies and payloads, which save a 1 MiB allocation per request. */
 export class IoBuffers {
   private readonly spares: Buffer[] = [];
+  private readonly others = new LentBuffers(otherBytesMax);
 
   constructor() {
     shrinkWhenIdle(this);
@@ -35,16 +39,16 @@ export class IoBuffers {
     return this.spares.splice(0).length * bufferBytes;
   }
 
-  /** At least `bytes` long. Oversized buffers are allocated on demand and not pooled. */
+  /** At least `bytes` long. */
   take(bytes = bufferBytes): Buffer {
-    if (bytes > bufferBytes) return Buffer.allocUnsafeSlow(bytes);
+    if (bytes > bufferBytes) return this.takeExactly(bytes);
     return this.spares.pop() ?? Buffer.allocUnsafeSlow(bufferBytes);
   }
 
-  /** Exactly `bytes` long. Only sizes near that of a pooled buffer come from the pool. */
+  /** Exactly `bytes` long. Only sizes near that of a spare take one. */
   takeExactly(bytes: number): Buffer {
     if (bytes <= bufferBytes / 2 || bytes > bufferBytes)
-      return lendForeign(Buffer.allocUnsafeSlow(bytes));
+      return lendForeign(this.others.lend(this.others.take(bytes), 0, bytes));
     return this.take().subarray(0, bytes);
   }
 
