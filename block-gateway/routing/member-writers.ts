@@ -19,6 +19,8 @@ export class MemberWriters implements WriterPolicy {
   private readonly reviewing = new Set<HeldVolume>();
   private timer: Timer | undefined;
   private isClosed = false;
+  /** There is no other member that could take a volume over. */
+  private isSoleMember = false;
 
   constructor(parts: RouterParts, attachments: Attachments) {
     this.parts = parts;
@@ -44,10 +46,19 @@ export class MemberWriters implements WriterPolicy {
     void this.inBackground(volume, () => state.update().then(() => volume.flush()));
   }
 
+  /** The first other member ends the write-back of local clients, so their writes are flushed. */
+  noteOthers(count: number): void {
+    const wasSoleMember = this.isSoleMember;
+    this.isSoleMember = count === 0;
+    if (!wasSoleMember || this.isSoleMember) return;
+    for (const volume of this.volumes.keys()) void this.inBackground(volume, () => volume.flush());
+  }
+
   outlivesGateway(writer: NbdWriter): boolean {
     const { client, volume } = writer;
     if (client.host !== undefined) return !this.isWriteBack(writer);
-    return client.remote === true || client.via !== undefined || volume.isReplicated;
+    if (client.remote === true || client.via !== undefined) return true;
+    return volume.isReplicated && !this.isOnlyMachine;
   }
 
   /** After a takeover this gateway's map is stale. */
@@ -66,6 +77,10 @@ export class MemberWriters implements WriterPolicy {
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
+  }
+
+  private get isOnlyMachine(): boolean {
+    return this.isSoleMember && !this.parts.context.cluster.hasSeveralMachines();
   }
 
   private isWriteBack(writer: NbdWriter): boolean {
@@ -88,8 +103,11 @@ export class MemberWriters implements WriterPolicy {
     this.volumes.set(volume, state);
     volume.ended.addEventListener('abort', () => {
       this.volumes.delete(volume);
-      // Clients resend to the next holder. With `local`, writes may be lost, so they get errors.
-      if (volume.isReplicated) for (const writer of state.writers) writer.cut();
+      // Clients resend to the next holder. Those that may have lost writes get errors instead.
+      const resending = [...state.writers].filter(
+        (writer) => writer.client.host !== undefined || this.outlivesGateway(writer),
+      );
+      if (volume.isReplicated) for (const writer of resending) writer.cut();
     });
     this.schedule();
     return state;

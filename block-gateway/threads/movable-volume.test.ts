@@ -275,17 +275,34 @@ describe('a volume in a worker', () => {
     opened.release();
   });
 
+  const unreachable = () => {
+    throw new Error('there is no other member');
+  };
+  const noPeers = { others: () => [], callsOf: unreachable, connect: unreachable };
+
   it('gives write-through to its clients when its machine becomes a member', async () => {
     const { client, volume } = await connected(1, { durability: 'replicated' });
-    const unreachable = () => {
-      throw new Error('there is no other member');
-    };
-    const peers = { others: () => [], callsOf: unreachable, connect: unreachable };
-    const router = PeerRouter.install(gateway.volumes, peers, gateway.metrics);
+    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
     await volume.flush();
     const { flushRounds: before } = await volume.stats();
     await write(client, 1);
     expect((await volume.stats()).flushRounds).toBe(before + 1);
+    router.close();
+  });
+
+  it('keeps write-back on a sole member, and flushes when another one joins', async () => {
+    const { client, volume } = await connected(1, { durability: 'replicated' });
+    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
+    router.writers.noteOthers(0);
+    await volume.flush();
+    const { flushRounds: before } = await volume.stats();
+    const rounds = async () => (await volume.stats()).flushRounds - before;
+    await write(client, 1);
+    expect(await rounds()).toBe(0);
+    router.writers.noteOthers(1);
+    await until(async () => (await rounds()) === 1);
+    await write(client, 2);
+    expect(await rounds()).toBe(2);
     router.close();
   });
 });

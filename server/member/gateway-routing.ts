@@ -28,6 +28,10 @@ export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => 
     context.metrics,
   );
   opened.add(async () => router.close());
+  const noteOthers = () => router.writers.noteOthers(peers.list().length - 1);
+  const unfollow = peers.follow(noteOthers);
+  opened.add(async () => unfollow());
+  noteOthers();
   gateway.noteRouting((name) => findMember(peers, context.clusterId, name));
   peers.offer<HolderCalls>(service, volumes.routerParts.local);
   peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));

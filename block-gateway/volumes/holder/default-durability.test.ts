@@ -63,7 +63,7 @@ test('a segment that is written and flushed steadily is uploaded after writeBack
 test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough'], boolean]>([
   [{ local: false, remote: true }, 'local', 'auto', true],
   [{ local: false, remote: true, host: 'far' }, 'local', 'auto', true],
-  [{ local: false }, 'replicated', 'auto', true],
+  [{ local: false }, 'replicated', 'auto', false],
   [{ local: false }, 'local', 'auto', false],
   [{ local: false, host: 'here' }, 'replicated', 'auto', false],
   [{ local: true }, 'replicated', 'auto', false],
@@ -83,7 +83,7 @@ test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough
   },
 );
 
-test('the default of three disks keeps write-back for a client on the same machine', async () => {
+test('a local TCP client keeps write-back until the cloud has several machines', async () => {
   const { cloud, volumes, id } = await start({});
   cloud.disks = 3;
   const { exportName } = await volumes.attach({ volume: id });
@@ -91,4 +91,6 @@ test('the default of three disks keeps write-back for a client on the same machi
   const disk = await volumeExports(volumes, { isAt: async () => true }).attach(exportName, options);
   expect(await volumes.get(id)).toMatchObject({ durability: 'replicated' });
   expect(disk.isWriteThrough?.()).toBe(false);
+  cloud.machines = 2;
+  expect(disk.isWriteThrough?.()).toBe(true);
 });

@@ -55,10 +55,8 @@ export function soleRouter(
   };
 }
 
-/** Local TCP may be a tunnel. A volume that is meant to outlive the machine assumes so. */
+/** Local TCP may be a tunnel. That is assumed if the volume can outlive this machine. */
 function mayBeRemote({ client, volume }: NbdWriter, { cluster }: EngineContext): boolean {
   const isTcp = !client.local && client.host === undefined;
-  if (client.remote === true) return true;
-  if (!isTcp || !volume.isReplicated) return false;
-  return volume.head.durabilityChosen === true || cluster.hasSeveralMachines();
+  return client.remote === true || (isTcp && volume.isReplicated && cluster.hasSeveralMachines());
 }

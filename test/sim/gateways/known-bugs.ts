@@ -41,8 +41,8 @@ const planted: readonly Bug[] = [
   {
     name: 'an external client gets write-back',
     file: 'block-gateway/routing/member-writers.ts',
-    from: 'return client.remote === true || client.via !== undefined || volume.isReplicated;',
-    to: 'return false;',
+    from: 'if (client.remote === true || client.via !== undefined) return true;',
+    to: 'if (client.host === undefined) return false;',
   },
   {
     name: 'a volume is taken from a running guest',
