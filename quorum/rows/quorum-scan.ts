@@ -1,8 +1,8 @@
 /**
  * Scans one page of a partition key's rows with quorum consistency.
  *
- * 1. One replica scans while the others return their digests. If a majority has the scan's digest,
- *    the page is valid.
+ * 1. One replica scans while the rest of a majority returns its digests, and the others if those
+ *    differ. If a majority has the scan's digest, the page is valid.
  * 2. Otherwise a majority scans, in parallel from the start if this key's last page was merged too.
  *    The pages are merged up to the end of the shortest. A row whose newest version is on a
  *    majority is settled.
@@ -53,6 +53,7 @@ interface Round {
 const unsettledFewMax = 16;
 const readsAtOnceMax = 16;
 const movingMax = 1024;
+const localFirst = { prefersLocal: true };
 
 export class QuorumScan {
   private readonly core: Core;
@@ -68,15 +69,18 @@ export class QuorumScan {
   }
 
   async page(request: ScanRequest, repeats = 0): Promise<QuorumPage> {
-    const order = readOrder(this.core.primariesOf(request.hash), request.hash, 'row');
+    const order = readOrder(this.core.primariesOf(request.hash), request.hash, 'row', localFirst);
     const { majority } = thresholdsOf(order.length);
     const round = { majority, repeats };
     if (this.moving.has(nameOf(request))) return this.movingPage(request, order, round);
-    const digests = this.aggregates(request, order.slice(1), majority - 1);
+    const digests = this.aggregates(request, order.slice(1, majority));
     const leading = await this.scan(request, order, 1);
     const leader = leading.answers[0];
     if (leader === undefined) throw quorumFailure('list', leading.failures);
     if (confirmed(leader, await digests, majority)) return this.agreed(request, leader);
+    const spare = order.slice(majority).filter(({ suspect }) => !suspect);
+    const all = [...(await digests), ...(await this.aggregates(request, spare))];
+    if (confirmed(leader, all, majority)) return this.agreed(request, leader);
     const others = order.filter(({ device }) => device !== leader.device);
     const second = await this.scan(request, others, majority - 1);
     if (!second.enough) throw quorumFailure('list', second.failures);
@@ -126,15 +130,12 @@ export class QuorumScan {
     });
   }
 
-  /** Queries all others, since one may be late with a write, but does not wait for a slow one. */
+  /** Does not wait for a slow replica. */
   private async aggregates(
     request: ScanRequest,
-    others: readonly Replica[],
-    needed: number,
+    candidates: readonly Replica[],
   ): Promise<readonly ReplicaAnswer<Aggregate>[]> {
-    if (needed === 0) return [];
-    const awake = others.filter((replica) => !replica.suspect);
-    const candidates = awake.length < needed ? others : awake;
+    if (candidates.length === 0) return [];
     const { table, partition, hash, fence } = request;
     const round = await sendHedged<Aggregate>({
       wheel: this.core.wheel,
