@@ -1,10 +1,13 @@
 /**
  * The global registry of bucket names, by which S3 finds a bucket without its account. The first
  * container to register a name owns it. Names that are invalid in S3 are not registered.
+ *
+ * A name is registered before its container exists, and released after that is deleted. A creation
+ * in between renews the registration, and the release then leaves it alone.
  */
 
-import { type Clock, isRecent } from '#common';
-import type { StoredRow } from '#quorum';
+import { isRecent } from '#common';
+import type { RowChange, StoredRow } from '#quorum';
 import type { ObjectContext } from '../context.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
@@ -14,10 +17,18 @@ import type { Container } from './container-service.ts';
 export interface NameRegistry {
   /** Returns the account that owns the name. */
   find(name: string): Promise<string | undefined>;
-  /** Registers the name if it is free. Returns the account that owns it. */
-  claim(name: string, account: string): Promise<string>;
-  /** Does nothing unless the account owns the name. */
-  release(name: string, account: string): Promise<void>;
+  /** Registers the name if it is free. */
+  claim(name: string, account: string): Promise<Claim>;
+  /** Call it before the container is deleted, and its result afterwards. */
+  prepareRelease(name: string, account: string): Promise<() => Promise<void>>;
+}
+
+export interface Claim {
+  readonly owner: string;
+  /** The owner's container, if it had the name already. */
+  readonly container?: Container;
+  /** The registration was written, so a container of this name is unlikely to exist. */
+  readonly isNew?: true;
 }
 
 /** Returns undefined if the registration has outlived its container. */
@@ -27,10 +38,7 @@ export type FindContainer = (account: string, name: string) => Promise<Container
 const claimLifeUs = 60_000_000;
 const bucketName = /^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$/;
 
-function isSettled(row: StoredRow | undefined, clock: Clock): boolean {
-  if (row === undefined) return false;
-  return !isRecent(clock, new JsonRow('b', row.meta).number('atUs'), claimLifeUs);
-}
+const claimedUs = (row: StoredRow): number => new JsonRow('b', row.meta).number('atUs');
 
 function ownerOf(row: StoredRow | undefined): string | undefined {
   return row === undefined ? undefined : new JsonRow('b', row.meta).text('account');
@@ -42,31 +50,41 @@ export async function findNameOwner({ tables }: ObjectContext, name: string) {
 
 export function createNames(context: ObjectContext, findContainer: FindContainer): NameRegistry {
   const { tables, clock } = context;
-  const take = async (name: string, account: string, stale: string | undefined) => {
-    let owner = account;
-    await tables.update(nameRef(name), (present) => {
-      const holder = ownerOf(present);
-      owner = holder ?? account;
-      if (holder !== undefined && (holder !== stale || !isSettled(present, clock))) return 'keep';
-      owner = account;
-      return jsonRowValue('b', { account, atUs: clock.latestUs() });
+  /** `unused`: an account that was found to have no container of this name. */
+  const take = (name: string, account: string, unused?: string) =>
+    retryUnknownOutcome(async (): Promise<Claim> => {
+      let owner = account;
+      const { changed } = await tables.update(nameRef(name), (present) => {
+        owner = ownerOf(present) ?? account;
+        if (present === undefined) return jsonRowValue('b', { account, atUs: clock.latestUs() });
+        const sinceUs = claimedUs(present);
+        if (owner !== unused || (owner !== account && isRecent(clock, sinceUs, claimLifeUs)))
+          return 'keep';
+        const nowUs = clock.latestUs();
+        // A release tells registrations apart by their time.
+        return jsonRowValue('b', { account, atUs: nowUs === sinceUs ? nowUs + 1 : nowUs });
+      });
+      return changed ? { owner: account, isNew: true } : { owner };
     });
-    return owner;
-  };
   return {
     find: (name) => findNameOwner(context, name),
     claim: async (name, account) => {
-      if (!bucketName.test(name)) return account;
-      const owner = await retryUnknownOutcome(() => take(name, account, undefined));
-      if (owner === account || (await findContainer(owner, name)) !== undefined) return owner;
-      // The registration was left by a creation or deletion that crashed halfway.
-      return await retryUnknownOutcome(() => take(name, account, owner));
+      if (!bucketName.test(name)) return { owner: account };
+      const first = await take(name, account);
+      if (first.isNew) return first;
+      const container = await findContainer(first.owner, name);
+      if (container !== undefined) return { ...first, container };
+      // The registration is that of a creation or deletion that is in progress, or crashed halfway.
+      return await take(name, account, first.owner);
     },
-    release: async (name, account) => {
-      if (!bucketName.test(name)) return;
-      await tables.update(nameRef(name), (present) =>
-        ownerOf(present) === account ? 'delete' : 'keep',
-      );
+    prepareRelease: async (name, account) => {
+      const seen = bucketName.test(name) ? await tables.get(nameRef(name)) : undefined;
+      return async () => {
+        if (seen === undefined || ownerOf(seen) !== account) return;
+        const release: RowChange = (present) =>
+          present?.meta.equals(seen.meta) ? 'delete' : 'keep';
+        await tables.update(nameRef(name), release, { wasRead: true });
+      };
     },
   };
 }

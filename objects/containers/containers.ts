@@ -1,5 +1,6 @@
 /** Creates, finds and lists containers. Each is a row under its account. */
 import { randomUuid } from '#common';
+import type { RowChange } from '#quorum';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { noFields } from '../fields.ts';
@@ -16,15 +17,13 @@ import { countContainer } from './count-container.ts';
 import { deleteContainer } from './delete-container.ts';
 import { endHandoffChecks } from './end-handoff-checks.ts';
 import { fetchContainer, readInContainer } from './read-container.ts';
+import { readContainer } from './read-container-row.ts';
 
 export const defaultPolicy = 'default';
 const nameBytesMax = 256;
 
 export function createContainers(context: ObjectContext): ContainerService {
-  const names = createNames(context, async (account, name) => {
-    const row = await context.tables.get(containerRef(account, name));
-    return row === undefined ? undefined : decodeContainer(account, row);
-  });
+  const names = createNames(context, (account, name) => readContainer(context, { account, name }));
   context.invalidations.follow(async ({ account, container, drains }) => {
     if (container === undefined) return;
     context.fences.learn(container.id, container.fenceEpoch);
@@ -107,26 +106,37 @@ async function createContainer(
   if (!request.isAdopted) checkBucketChange(request.name, noFields, request.system ?? noFields);
   if (request.restoredFromUs === undefined) context.coding.check(request.policy ?? defaultPolicy);
   // The name is registered first, so that no bucket exists without its name.
-  const owner = request.skipsRegistry
+  const claim = request.skipsRegistry
     ? undefined
     : await names.claim(request.name, request.account);
-  if (request.globalName === true && owner !== request.account) {
+  if (request.globalName === true && claim?.owner !== request.account) {
     const message = 'Another account owns this bucket name. Choose another name';
     throw objectFailure('container-name-taken', message, { facts: { container: request.name } });
   }
   // Each attempt has a new ID, because an earlier one's container may have been deleted.
   const ours = new Set<string>();
-  const container = await retryUnknownOutcome(() => insertContainer(context, request, ours));
+  const wasRead = claim?.isNew === true;
+  const container =
+    claim?.container?.account === request.account
+      ? existing(request, claim.container)
+      : await retryUnknownOutcome(() => insertContainer(context, request, { ours, wasRead }));
   context.cache.forget(request.account, request.name);
   context.changed.note('created', container);
   return { container, created: ours.has(container.id) };
+}
+
+function existing({ exclusive, name }: CreateContainer, container: Container): Container {
+  if (exclusive !== true) return container;
+  throw objectFailure('container-exists', 'The container already exists. Choose another name', {
+    facts: { container: name },
+  });
 }
 
 /** Returns the new container, or the one that already exists. */
 async function insertContainer(
   context: ObjectContext,
   request: CreateContainer,
-  ours: Set<string>,
+  { ours, wasRead }: { readonly ours: Set<string>; readonly wasRead: boolean },
 ): Promise<Container> {
   const nowUs = context.clock.latestUs();
   const fresh: Container = {
@@ -143,15 +153,13 @@ async function insertContainer(
   };
   ours.add(fresh.id);
   let container = fresh;
-  await context.tables.update(containerRef(request.account, request.name), (present) => {
+  const insert: RowChange = (present) => {
     container = fresh;
     if (present === undefined) return encodeContainer(fresh, false);
     container = decodeContainer(request.account, present);
-    if (request.exclusive === true && !ours.has(container.id))
-      throw objectFailure('container-exists', 'The container already exists. Choose another name', {
-        facts: { container: request.name },
-      });
+    if (!ours.has(container.id)) existing(request, container);
     return 'keep';
-  });
+  };
+  await context.tables.update(containerRef(request.account, request.name), insert, { wasRead });
   return container;
 }

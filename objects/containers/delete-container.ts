@@ -10,6 +10,7 @@
  * A sole coordinator blocks its own writers instead.
  */
 
+import type { RowChange } from '#quorum';
 import { sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
@@ -23,6 +24,7 @@ import { announceChange, containerMissing } from './change-container.ts';
 import type { Container } from './container-service.ts';
 import { countContainer, isEmpty } from './count-container.ts';
 import { setDeletionMark } from './current-container.ts';
+import { readContainer } from './read-container-row.ts';
 
 const triesMax = 3;
 
@@ -33,16 +35,18 @@ export async function deleteContainer(
   name: string,
 ): Promise<void> {
   const { cache, tables } = context;
-  const row = await tables.get(containerRef(account, name));
-  if (row === undefined) throw containerMissing(account, name);
-  const container = decodeContainer(account, row);
+  // Only a sole coordinator's cache has seen every change.
+  const cached = context.sole.isActive ? cache.find(account, name) : undefined;
+  const container = cached ?? (await readContainer(context, { account, name }));
+  if (container === undefined) throw containerMissing(account, name);
   const remove = async () => {
+    const releaseName = await names.prepareRelease(name, account);
     if (context.sole.isActive) await removeAlone(context, container);
     else await removeBesideOthers(context, container);
     cache.markDeleted(container);
     context.changed.note('deleted', container);
     cache.forget(account, name);
-    await Promise.all([announceChange(context, container), names.release(name, account)]);
+    await Promise.all([announceChange(context, container), releaseName()]);
   };
   cache.forget(account, name);
   await (context.sole.isActive ? cache.deleting(container, remove) : remove());
@@ -106,11 +110,12 @@ async function removeRow(
   mayGo: (version: Version) => boolean,
 ): Promise<boolean> {
   let isDeleted = true;
-  await context.tables.update(containerRef(account, name), (present) => {
+  const remove: RowChange = (present) => {
     isDeleted = true;
     if (present === undefined || decodeContainer(account, present).id !== id) return 'keep';
     isDeleted = mayGo(present.version);
     return isDeleted ? 'delete' : 'keep';
-  });
+  };
+  await context.tables.update(containerRef(account, name), remove, { wasRead: true });
   return isDeleted;
 }

@@ -6,7 +6,7 @@ import type {
   ContainerService,
   CreateContainer,
 } from '../containers/container-service.ts';
-import { readContainer } from '../containers/read-container-row.ts';
+import { fetchContainer } from '../containers/read-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type {
   DeleteOptions,
@@ -127,7 +127,8 @@ export function withRegionalContainers(
       });
     },
     delete: async (account, name) => {
-      const container = await readContainer(context, { account, name });
+      // This also renews the cached row, on which a sole coordinator's deletion relies.
+      const container = (await fetchContainer(context, { account, name }))?.container;
       if (container === undefined || regionsOf(container) === undefined)
         await local.delete(account, name);
       else await regions.of(container).deleteBucket(container);
