@@ -14,7 +14,8 @@
  * completion in progress can still write, and `deletion-queue.ts` waits for it.
  */
 import { Buffer } from 'node:buffer';
-import { isRecent, messageOf } from '#common';
+import { assert, isRecent, messageOf } from '#common';
+import type { RowChange } from '#quorum';
 import { stopwatch } from '../blobs/body-writer.ts';
 import { supersedeCompletions } from '../check-handoffs.ts';
 import type { ObjectContext } from '../context.ts';
@@ -36,6 +37,7 @@ import {
   completing,
   decodeUpload,
   encodeUpload,
+  findUpload,
   getUpload,
   type PartRow,
   type UploadRow,
@@ -44,6 +46,9 @@ import {
 import type { CompleteUpload, Upload, UploadRef } from './upload-service.ts';
 
 const clockSkewUsMax = 3_600_000_000;
+/** The part rows have one partition key, so a batch shares one sync on each device. */
+const partsAtOnce = 128;
+const wasRead = { wasRead: true };
 
 /** An upload's ID begins with its start time. A malformed ID is newer than any version. */
 function startTimeUs(uploadId: string): number {
@@ -54,8 +59,11 @@ export async function completeUpload(
   context: ObjectContext,
   request: CompleteUpload,
 ): Promise<PutOutcome> {
-  const repeated = await findCompleted(context, request);
+  const seen = await findUpload(context, request);
+  const repeated = await findCompleted(context, request, seen);
   if (repeated !== undefined) return repeated;
+  // A ballot would only disturb the process that has the claim.
+  checkClaimable(context, request, seen);
   const mine = { by: context.processId, atUs: context.clock.latestUs() };
   const allow = whileClaimed(context, request);
   // Once the claim has expired, another process may abort the upload and remove its parts.
@@ -89,9 +97,8 @@ export async function completeUpload(
 async function findCompleted(
   context: ObjectContext,
   ref: UploadRef,
+  upload: UploadRow | undefined,
 ): Promise<PutOutcome | undefined> {
-  const stored = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
-  const upload = stored && decodeUpload(stored);
   if (upload?.state === 'open') return undefined;
   // For an ended upload only the response is at stake, so the search may trust the clocks.
   const sinceUs = upload === undefined ? startTimeUs(ref.uploadId) - clockSkewUsMax : 0;
@@ -169,19 +176,29 @@ const sameClaim = (a: Completer | undefined, b: Completer | undefined) =>
  * state.
  */
 async function claim(context: ObjectContext, ref: UploadRef, mine: Completer): Promise<UploadRow> {
-  let before = await getUpload(context, ref);
-  await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
-    if (present === undefined) throw uploadMissing(ref);
-    before = decodeUpload(present);
-    if (isClaimed(context, before, mine.by)) throw completing(ref);
+  let before: UploadRow | undefined;
+  const take: RowChange = (present) => {
+    before = checkClaimable(context, ref, present && decodeUpload(present));
     return encodeUpload({ ...before, state: 'completing', claim: mine });
-  });
+  };
+  await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), take, wasRead);
+  assert(before !== undefined, 'an update has run its change');
   return before;
 }
 
+function checkClaimable(
+  context: ObjectContext,
+  ref: UploadRef,
+  row: UploadRow | undefined,
+): UploadRow {
+  if (row === undefined) throw uploadMissing(ref);
+  if (isClaimed(context, row)) throw completing(ref);
+  return row;
+}
+
 /** Whether another process holds an unexpired claim. */
-function isClaimed(context: ObjectContext, { state, claim }: UploadRow, self: string): boolean {
-  if (state !== 'completing' || claim === undefined || claim.by === self) return false;
+function isClaimed(context: ObjectContext, { state, claim }: UploadRow): boolean {
+  if (state !== 'completing' || claim === undefined || claim.by === context.processId) return false;
   return isRecent(context.clock, claim.atUs, claimLifeUs);
 }
 
@@ -195,11 +212,12 @@ async function reopen(context: ObjectContext, ref: UploadRef, mine: Completer): 
 
 export async function abortUpload(context: ObjectContext, ref: UploadRef): Promise<void> {
   const seen = await getUpload(context, ref);
-  const isBusy = isClaimed(context, seen, context.processId);
+  const isBusy = isClaimed(context, seen);
   if (seen.state === 'completing') {
     if (!isBusy)
       await supersedeCompletions(context, objectRef(ref.container, ref.name), ref.container);
-    if ((await findCompleted(context, ref)) !== undefined) throw uploadMissing(ref);
+    const now = await findUpload(context, ref);
+    if ((await findCompleted(context, ref, now)) !== undefined) throw uploadMissing(ref);
   }
   let isOpen = false;
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
@@ -220,10 +238,9 @@ async function end(
   claim: Completer | undefined,
 ): Promise<boolean> {
   const at = uploadRef(ref.container, ref.name, ref.uploadId);
-  const { changed } = await context.tables.update(at, (present) =>
-    present !== undefined && sameClaim(decodeUpload(present).claim, claim) ? 'delete' : 'keep',
-  );
-  return changed;
+  const remove: RowChange = (present) =>
+    present !== undefined && sameClaim(decodeUpload(present).claim, claim) ? 'delete' : 'keep';
+  return (await context.tables.update(at, remove, wasRead)).changed;
 }
 
 /** Deletes the part rows and the `unused` blobs. Failures are left to garbage collection. */
@@ -236,9 +253,8 @@ async function dropParts(
   const blobs = unused.flatMap((part) => part.blobs);
   const { container, name, uploadId } = ref;
   context.garbage.add(objectRef(container, name), blobs, { uploadId, claim: uploadId, container });
-  const inFlightMax = context.settings.usageInFlightMax;
-  for (let at = 0; at < parts.length; at += inFlightMax) {
-    const batch = parts.slice(at, at + inFlightMax);
+  for (let at = 0; at < parts.length; at += partsAtOnce) {
+    const batch = parts.slice(at, at + partsAtOnce);
     const outcomes = await Promise.allSettled(
       batch.map(({ part }) => context.tables.delete(partRef(ref.uploadId, part.number))),
     );

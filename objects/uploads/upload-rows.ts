@@ -123,11 +123,19 @@ export function encodePart({ part, blobs, iv }: PartRow): RowValue {
 
 const uploadIdForm = /^[0-9a-f]{32}$/;
 
-export async function getUpload(context: ObjectContext, ref: UploadRef): Promise<UploadRow> {
-  if (!uploadIdForm.test(ref.uploadId)) throw uploadMissing(ref);
+export async function findUpload(
+  context: ObjectContext,
+  ref: UploadRef,
+): Promise<UploadRow | undefined> {
+  if (!uploadIdForm.test(ref.uploadId)) return undefined;
   const row = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
-  if (row === undefined) throw uploadMissing(ref);
-  return decodeUpload(row);
+  return row && decodeUpload(row);
+}
+
+export async function getUpload(context: ObjectContext, ref: UploadRef): Promise<UploadRow> {
+  const upload = await findUpload(context, ref);
+  if (upload === undefined) throw uploadMissing(ref);
+  return upload;
 }
 
 export async function allParts(
