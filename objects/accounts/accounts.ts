@@ -1,12 +1,12 @@
 /** Accounts: an optional metadata row, and container rows under one partition key. */
 
 import { afterPrefix } from '#common';
-import type { RowValue, StoredRow } from '#quorum';
-import { countedOf, noHoldings } from '../containers/container-holdings.ts';
-import type { Container } from '../containers/container-service.ts';
+import type { ListEntry, RowValue, StoredRow } from '#quorum';
+import type { CacheReadStart } from '../containers/container-cache.ts';
+import { countedOf } from '../containers/container-holdings.ts';
 import type { ObjectContext } from '../context.ts';
 import { noFields } from '../fields.ts';
-import { decodeContainer } from '../rows/container-row.ts';
+import { decodeContainer, decodeContainerEntry } from '../rows/container-row.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { accountRef, containerTable } from '../rows/tables.ts';
 import type {
@@ -62,15 +62,9 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
         partition: account,
         ...skipCollapsed(rest),
       });
-      const entries = await mapBounded(
-        page.entries,
-        context.settings.usageInFlightMax,
-        async ({ row, prefix }): Promise<ContainerListEntry> => {
-          if (row === undefined) return { prefix };
-          const container = decodeContainer(account, row);
-          if (usage) context.shardMaps.learn(container, readStart);
-          return await containerEntry(context, container, usage);
-        },
+      if (!usage) return { entries: page.entries.map(toEntry), more: page.more };
+      const entries = await mapBounded(page.entries, context.settings.usageInFlightMax, (entry) =>
+        entryWithUsage(context, { account, readStart }, entry),
       );
       return { entries, more: page.more };
     },
@@ -89,12 +83,19 @@ function decodeAccount(name: string, row: StoredRow | undefined): Account {
   };
 }
 
-async function containerEntry(
+function toEntry({ row, prefix }: ListEntry): ContainerListEntry {
+  return row === undefined ? { prefix } : decodeContainerEntry(row);
+}
+
+async function entryWithUsage(
   context: ObjectContext,
-  container: Container,
-  usage: boolean,
+  { account, readStart }: { readonly account: string; readonly readStart: CacheReadStart },
+  { row, prefix }: ListEntry,
 ): Promise<ContainerListEntry> {
-  const { objects, bytes } = usage ? await context.holdings.of(context, container) : noHoldings;
+  if (row === undefined) return { prefix };
+  const container = decodeContainer(account, row);
+  context.shardMaps.learn(container, readStart);
+  const { objects, bytes } = await context.holdings.of(context, container);
   const { name, createdUs, modifiedUs, policy } = container;
   return { name, createdUs, modifiedUs, policy, objects, bytes };
 }

@@ -1,4 +1,5 @@
 import type { RowValue, StoredRow } from '#quorum';
+import type { ContainerListEntry } from '../accounts/account-service.ts';
 import type { Container } from '../containers/container-service.ts';
 import { JsonRow, jsonRowValue } from './json-row.ts';
 
@@ -23,6 +24,19 @@ export function decodeContainer(account: string, row: StoredRow): Container {
     ...(values.has('versioningSinceUs')
       ? { versioningSinceUs: values.number('versioningSinceUs') }
       : {}),
+  };
+}
+
+/** What a listing shows, without the container's usage. */
+export function decodeContainerEntry(row: StoredRow): ContainerListEntry {
+  const values = new JsonRow('c', row.meta);
+  return {
+    name: row.sort,
+    createdUs: values.number('createdUs'),
+    modifiedUs: values.number('modifiedUs'),
+    policy: values.text('policy'),
+    objects: 0,
+    bytes: 0,
   };
 }
 

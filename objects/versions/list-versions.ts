@@ -37,7 +37,17 @@ interface Listing {
   readonly request: ListVersions;
 }
 
-type Add = (row: VersionRow, isLatest: boolean) => void;
+/** A listing shows little of a row, so it decodes the rest only where that is needed. */
+type Listed = Pick<VersionRow, 'stored' | 'version'> | VersionRow;
+
+type Add = (row: Listed, isLatest: boolean) => void;
+
+function listed(stored: StoredRow): Listed {
+  const version = decodeRowVersion(stored);
+  return version === undefined ? toVersionRow(stored) : { stored, version };
+}
+
+const whole = (row: Listed): VersionRow => ('info' in row ? row : toVersionRow(row.stored));
 
 interface Start {
   /** Inclusive starts, among the heads and in the version table. */
@@ -55,15 +65,14 @@ export function listVersions(
   return listEntries({ context, container, request }, summaryOf);
 }
 
-function summaryOf({ stored, version }: VersionRow, isLatest: boolean): VersionSummary | undefined {
+function summaryOf({ stored, version }: Listed, isLatest: boolean): VersionSummary | undefined {
   if (version.kind === 'absence') return undefined;
-  return {
-    ...decodeSummary(stored),
+  return Object.assign(decodeSummary(stored), {
     versionId: publicVersionId(version),
     position: version.order,
     isLatest,
     isDeleteMarker: version.kind === 'marker',
-  };
+  });
 }
 
 /** One page of whole rows, without their inline bodies. */
@@ -72,7 +81,8 @@ export async function listVersionRows(
   container: Container,
   request: Omit<ListVersions, 'delimiter'>,
 ): Promise<Page<{ readonly row: VersionRow; readonly isTop: boolean }>> {
-  const page = await listEntries({ context, container, request }, (row, isTop) => ({ row, isTop }));
+  const show = (row: Listed, isTop: boolean) => ({ row: whole(row), isTop });
+  const page = await listEntries({ context, container, request }, show);
   return { ...page, entries: page.entries.filter((entry) => 'row' in entry) };
 }
 
@@ -107,7 +117,7 @@ export async function listHistories(
 /** `show` returns undefined to omit an entry. */
 async function listEntries<T extends object>(
   listing: Listing,
-  show: (row: VersionRow, isLatest: boolean) => T | undefined,
+  show: (row: Listed, isLatest: boolean) => T | undefined,
 ): Promise<Page<T | PrefixEntry>> {
   const { request } = listing;
   const start = await startOf(listing);
@@ -119,7 +129,7 @@ async function listEntries<T extends object>(
   if (start === undefined || request.limit < 1) return { entries, more: false };
   let lines: NameLines | undefined;
   let lastPrefix: string | undefined;
-  for await (const { row, prefix } of rowsOf(listing, start)) {
+  const take = ({ row, prefix }: ListEntry): boolean => {
     const name = row && nameOf(row);
     if (lines?.name !== name) {
       lines?.end();
@@ -128,8 +138,9 @@ async function listEntries<T extends object>(
     if (row !== undefined) lines?.take(row);
     else if (lastPrefix !== prefix) entries.push({ prefix });
     lastPrefix = prefix ?? lastPrefix;
-    if (entries.length > request.limit) break;
-  }
+    return entries.length > request.limit;
+  };
+  for await (const rows of rowsOf(listing, start)) if (rows.some(take)) break;
   lines?.end();
   return { entries: entries.slice(0, request.limit), more: entries.length > request.limit };
 }
@@ -163,7 +174,7 @@ async function startOf({ context, container, request }: Listing): Promise<Start 
 async function* rowsOf(
   { context, container, request }: Listing,
   start: Start,
-): AsyncIterable<ListEntry> {
+): AsyncIterable<readonly ListEntry[]> {
   const { prefix, delimiter } = request;
   const list = (
     table: string,
@@ -193,21 +204,23 @@ async function* rowsOf(
     const waiting = heads.entries.toReversed();
     do {
       const page = await list(versionTable, from, end === undefined ? {} : { endMarker: end });
+      const merged: ListEntry[] = [];
       for (const entry of page.entries) {
         for (
           let head = waiting.at(-1);
           head !== undefined && compareUtf8(keyOf(head), keyOf(entry)) <= 0;
           head = waiting.at(-1)
         ) {
-          yield head;
+          merged.push(head);
           waiting.pop();
         }
-        yield entry;
+        merged.push(entry);
       }
+      yield merged;
       last = page.entries.at(-1) ?? last;
       from = page.more ? after(page.entries.at(-1), '\0') : undefined;
     } while (from !== undefined);
-    yield* waiting.reverse();
+    yield waiting.reverse();
     if (end === undefined) return;
     // The window ended inside a group that is listed already.
     const isInside = last?.prefix !== undefined && end.startsWith(last.prefix);
@@ -225,7 +238,10 @@ function windowEnd({ entries, more, stoppedAfter }: ListPage): string | undefine
 
 const keyOf = (entry: ListEntry): string =>
   entry.row === undefined ? entry.prefix : entry.row.sort;
-const nameOf = ({ sort }: StoredRow): string => sort.split('\0', 1)[0] ?? sort;
+function nameOf({ sort }: StoredRow): string {
+  const cut = sort.indexOf('\0');
+  return cut < 0 ? sort : sort.slice(0, cut);
+}
 
 function after(entry: ListEntry | undefined, suffix: string): string | undefined {
   return entry?.row === undefined ? entry && afterPrefix(entry.prefix) : entry.row.sort + suffix;
@@ -237,9 +253,9 @@ class NameLines {
   private readonly add: Add;
   private readonly markUnfinished: () => void;
   private readonly after: string;
-  private head: VersionRow | undefined;
+  private head: Listed | undefined;
   /** The head, until its position among the table's rows is reached. */
-  private waiting: VersionRow | undefined;
+  private waiting: Listed | undefined;
   private hasNull: boolean;
   private isFirst: boolean;
 
@@ -258,14 +274,14 @@ class NameLines {
 
   take(stored: StoredRow): void {
     if (stored.sort === this.name) {
-      this.head = toVersionRow(stored);
+      this.head = listed(stored);
       this.waiting = this.head;
       this.hasNull ||= this.head.version.isNull;
       if (this.head.version.kind !== 'object') this.markUnfinished();
       return;
     }
     const head = this.head?.version;
-    const row = applyPendingChange(this.head, stored);
+    const row = this.overlaid(stored);
     if (row === undefined || isLeftover(row.version, head, this.hasNull)) {
       this.markUnfinished();
       return;
@@ -282,6 +298,14 @@ class NameLines {
     this.hasNull ||= isNull;
     this.add(row, this.isFirst && head === undefined);
     this.isFirst = false;
+  }
+
+  private overlaid(stored: StoredRow): Listed | undefined {
+    const head = this.head && whole(this.head);
+    this.head = head;
+    if (head?.pending !== undefined) return applyPendingChange(head, stored);
+    const row = listed(stored);
+    return row.version.kind === 'none' ? undefined : row;
   }
 
   end(): void {

@@ -13,7 +13,7 @@ import { invalidArgument } from '../../reply/s3-failure.ts';
 import { listingDate } from '../../request/http-date.ts';
 import { pageLimit } from '../../request/numbers.ts';
 import { standardClass } from '../../storage-class.ts';
-import { element, s3Frame, wrap } from '../../xml/write.ts';
+import { element, escapeXml, s3Frame, wrap } from '../../xml/write.ts';
 import { type NameEncoder, nameEncoder } from './list-entries.ts';
 
 export const listObjectVersions: Operation<Listed> = async (request, services, listed) => {
@@ -81,22 +81,8 @@ function renderEntry(
 ): string {
   if (entry.prefix !== undefined)
     return wrap('CommonPrefixes', element('Prefix', encode(entry.prefix)));
-  const head =
-    element('Key', encode(entry.name)) +
-    element('VersionId', entry.versionId) +
-    element('IsLatest', entry.isLatest) +
-    element('LastModified', listingDate(entry.modifiedUs));
+  const head = `<Key>${escapeXml(encode(entry.name))}</Key><VersionId>${escapeXml(entry.versionId)}</VersionId><IsLatest>${entry.isLatest}</IsLatest><LastModified>${listingDate(entry.modifiedUs)}</LastModified>`;
   return entry.isDeleteMarker
-    ? wrap('DeleteMarker', head + details(entry))
-    : wrap('Version', head + renderBody(entry) + details(entry));
-}
-
-function renderBody(version: VersionSummary): string {
-  const { size, storageClass } = version;
-  return (
-    element('ETag', `"${listedEtag(version)}"`) +
-    listedChecksum(version.checksums) +
-    element('Size', size) +
-    element('StorageClass', storageClass ?? standardClass)
-  );
+    ? `<DeleteMarker>${head}${details(entry)}</DeleteMarker>`
+    : `<Version>${head}<ETag>&quot;${listedEtag(entry)}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size><StorageClass>${entry.storageClass ?? standardClass}</StorageClass>${details(entry)}</Version>`;
 }
