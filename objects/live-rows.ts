@@ -7,7 +7,8 @@ import { objectFailure } from './failures.ts';
 import { noFields } from './fields.ts';
 import { isRestoreId, originOf } from './import/origin.ts';
 import type { ObjectFields, ObjectInfo, ObjectKind, ObjectRef } from './object-service.ts';
-import { decodeObjectRow, holdsObject, type ObjectRow } from './rows/object-row.ts';
+import { decodeForReading } from './rows/decoded-rows.ts';
+import { holdsObject, type ObjectRow } from './rows/object-row.ts';
 import { isLocked } from './versions/version-lock.ts';
 
 export const defaultContentType = 'application/octet-stream';
@@ -46,7 +47,7 @@ export function findLive(
   row: StoredRow | undefined,
 ): ObjectRow | undefined {
   if (row === undefined || !holdsObject(row)) return undefined;
-  const decoded = decodeObjectRow(row);
+  const decoded = decodeForReading(row);
   return isExpired(context, decoded.info) ? undefined : decoded;
 }
 

@@ -5,7 +5,8 @@ import type { RowValue, StoredRow } from '#quorum';
 import { noFields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
 import { impliedOrder } from '../regions/stamps/stamp.ts';
-import { decodeObjectRow, type ObjectRow, soleInOf } from '../rows/object-row.ts';
+import { decodeForReading } from '../rows/decoded-rows.ts';
+import { type ObjectRow, soleInOf } from '../rows/object-row.ts';
 import { objectValue } from '../rows/object-value.ts';
 import { orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
 
@@ -23,7 +24,7 @@ const noBytes = Buffer.alloc(0);
 
 /** A row from before versioning is the `null` version, and its time gives its order. */
 export function toVersionRow(stored: StoredRow): VersionRow {
-  const row = decodeObjectRow(stored);
+  const row = decodeForReading(stored);
   const written: RowVersion = row.version ?? {
     order: impliedOrder(row.info),
     isNull: true,
