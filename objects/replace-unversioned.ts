@@ -18,6 +18,8 @@ export interface ReplaceUnversioned
     Pick<StampedSwap, 'background'> {
   /** The decision depends on the existing object. */
   readonly isConditional?: boolean;
+  /** The conditions held a moment ago, or there are none. */
+  readonly wasRead?: boolean;
 }
 
 /** `decide` receives the existing object if the write is conditional, and throws to refuse. */
@@ -27,7 +29,7 @@ export async function replaceUnversioned(
   ref: RowRef,
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
-  const { container, isPresent, allow, frees = false } = request;
+  const { container, isPresent, allow, frees = false, wasRead = false } = request;
   if (regionsOf(container) !== undefined) return await replaceStamped(context, request, decide);
   const check = (version?: Version): void => {
     allow?.();
@@ -52,5 +54,5 @@ export async function replaceUnversioned(
     const next = decide(findLive(context, present));
     return present === undefined && next === 'delete' ? 'keep' : next;
   };
-  return await context.tables.update(ref, change, { frees });
+  return await context.tables.update(ref, change, { frees, wasRead });
 }

@@ -110,7 +110,7 @@ async function writeOnly(
   // its clock shows.
   const isConditional =
     request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
-  const write = isConditional ? { ...request, isConditional } : request;
+  const write = isConditional ? { ...request, isConditional, wasRead: true } : request;
   const { previous } = await replaceUnversioned(context, write, ref, (live) => {
     if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
     return value;

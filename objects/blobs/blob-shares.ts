@@ -146,7 +146,8 @@ export class BlobShares {
         if (next.holders.size === 0) return row === undefined ? 'keep' : 'delete';
         return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
       },
-      { frees },
+      // Every change writes, so a read before the ballot would save nothing.
+      { frees, wasRead: true },
     );
   }
 }

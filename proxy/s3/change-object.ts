@@ -35,6 +35,7 @@ export async function changeObject(
       },
       {
         keepModified: true,
+        wasRead: true,
         ...options,
         ...(versionId === undefined ? {} : { versionId }),
       },
