@@ -9,6 +9,7 @@ import { layoutFor } from './blobs/blob-layout.ts';
 import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { planSharedCopy } from './blobs/copy-blobs.ts';
+import { copyInPlace, isInPlace } from './blobs/copy-in-place.ts';
 import { createPin, lendObject } from './blobs/lend-object.ts';
 import { linkObject } from './blobs/link-object.ts';
 import { originOf, shareBlobs, whileCopying } from './blobs/share-blobs.ts';
@@ -133,13 +134,16 @@ async function putObject(context: ObjectContext, request: PutObject): Promise<Pu
     );
   const copy = request.copyOf && (await planSharedCopy(context, request));
   if (copy === undefined) return await putBody(context, request);
+  const describe = (body: StoredBody) => describeBody(context, request, body, copy.encryption);
+  const changed = isInPlace(request, copy) && (await copyInPlace(context, request, copy, describe));
+  if (changed) return changed;
   // The share rows have their space. Refusing the object's row would leave a holder too many.
   return await shareBlobs(
     context,
     { ...request, frees: true },
     {
       sources: [copy.origin],
-      describe: async () => describeBody(context, request, await copy.check(), copy.encryption),
+      describe: async () => describe(await copy.check()),
       otherwise: () => putBody(context, request),
     },
   );

@@ -81,6 +81,21 @@ test('renames and metadata changes store no blob, and the last deletion frees al
   expect([await settled(), shareRows()]).toEqual([0, 0]);
 });
 
+test('a copy onto itself shares nothing, unless its source has been replaced', async () => {
+  const { objects, at, copy, read, settled, shareRows } = await start();
+  await objects.put({ ...at('a'), body, metadata: { old: '1' } });
+  await copy(at('a'), at('a'), { fields: { metadata: { new: '1' } } });
+  expect([shareRows(), await settled()]).toEqual([0, 3]);
+  const source = await objects.get(at('a'));
+  expect(source.info.metadata).toEqual({ new: '1' });
+  await objects.put({ ...at('a'), body: patterned(blobBytes, 8) });
+  await objects.copy({ source, target: at('a') });
+  expect(await settled()).toBe(3);
+  expect((await read(at('a'))).equals(body)).toBe(true);
+  await objects.delete(at('a'));
+  expect(await settled()).toBe(0);
+});
+
 test('a refused copy leaves the blobs to its source', async () => {
   const { objects, at, copy, read, settled } = await start();
   await objects.put({ ...at('a'), body });

@@ -15,6 +15,8 @@ import { checkBody, noBody, type StoredBody, uploadDeadline } from './body-write
 export interface SharedCopy {
   readonly origin: BlobOrigin;
   readonly encryption: WriteKey | undefined;
+  /** `check` consumes the request's body. */
+  readonly readsBody: boolean;
   /** Verifies the body as that of an upload is verified. */
   check(): Promise<StoredBody>;
 }
@@ -41,16 +43,16 @@ export async function planSharedCopy(
     return undefined;
   await request.quota?.cover(info.size);
   const checkDeadline = uploadDeadline(context.clock, context.settings);
+  // The ETag of a multipart or imported object need not be its MD5.
+  const isKnown = info.kind === 'plain' && !(originField in info.system) && !copyOf.needsReading;
   const check = async () => {
-    // The ETag of a multipart or imported object need not be its MD5.
-    const isKnown = info.kind === 'plain' && !(originField in info.system) && !copyOf.needsReading;
     const md5 = isKnown ? info.etag : await md5Of(request.body);
     const stored = { size: info.size, md5, blobs: origin.blobs, inline: noBody };
     checkBody(request, stored);
     checkDeadline();
     return stored;
   };
-  return { origin, encryption, check };
+  return { origin, encryption, readsBody: !isKnown, check };
 }
 
 async function md5Of(body: Buffer | AsyncIterable<Buffer>): Promise<string> {
