@@ -66,16 +66,24 @@ export class RowScans {
   ): Promise<ScanEnd> {
     const { index } = this.registers.parts;
     let more = true;
-    const step = (beside?: string) =>
-      gate.within(async () => {
-        const range = walk.beginStep(page);
-        const scanned = await index.scan(range, beside, (entries) => page.take(entries, walk));
-        more = walk.endStep(scanned.cut || page.full);
-        await page.complete();
-        return scanned.beside;
-      });
-    const totals = aggregateOf(decodeAggregate(await step(aggregate)));
-    while (more && page.hasRoom) await step();
+    const step = async () => {
+      const range = walk.beginStep(page);
+      const scanned = await index.scan(range, undefined, (entries) => page.take(entries, walk));
+      more = walk.endStep(scanned.cut || page.full);
+      await page.complete();
+    };
+    // No await between the aggregate and the first step, so both see the same rows.
+    const firstStep = async () => {
+      const entry = index.get(aggregate);
+      // Without an aggregate, the partition key has neither rows nor tombstones.
+      if (entry === undefined) more = false;
+      else await step();
+      return aggregateOf(decodeAggregate(entry));
+    };
+    const totals = await gate.within(async () =>
+      index.decide('client', () => [aggregate], firstStep),
+    );
+    while (more && page.hasRoom) await gate.within(step);
     const digest = walk.isSnapshot ? totals.digest : noDigest;
     return { more, aggregate: { ...totals, digest }, omitted: aggregateOf(walk.omitted) };
   }

@@ -60,7 +60,7 @@ export class SparseWalk implements RowFilter {
   }
 
   get isSnapshot(): boolean {
-    return this.steps === 1 || this.parts.cache.changed.length === 0;
+    return this.steps <= 1 || this.parts.cache.changed.length === 0;
   }
 
   /** The next index scan, which must take its snapshot without an await in between. */
