@@ -30,15 +30,17 @@ export class KeyRanges<T extends KeyRange> {
     this.byPartition.set(partition, ranges);
   }
 
-  dropAround(partition: string, key: string): void {
+  /** Returns the range that it has dropped. */
+  dropAround(partition: string, key: string): T | undefined {
     const ranges = this.byPartition.get(partition);
-    if (ranges === undefined) return;
+    if (ranges === undefined) return undefined;
     const at = endedAt(ranges, key);
     const range = ranges[at];
-    if (range === undefined || !contains(range, key)) return;
+    if (range === undefined || !contains(range, key)) return undefined;
     ranges.splice(at, 1);
     this.bytes -= this.bytesOf(range);
     if (ranges.length === 0) this.byPartition.delete(partition);
+    return range;
   }
 
   replaceAll(change: (ranges: readonly T[]) => T[]): void {

@@ -253,7 +253,12 @@ export class RegisterChange implements Effect {
     const { cache } = this.registers.parts;
     const { name } = this.named;
     const { aggregate } = this;
-    if (aggregate !== undefined) this.registers.scanCache.rowChanged(aggregate, name);
+    if (aggregate !== undefined)
+      this.registers.scanCache.rowChanged(
+        aggregate,
+        { key: name, sort: this.named.key.sort },
+        after.row,
+      );
     if (after.row === undefined) cache.delete(name);
     // Rows that are only written would evict those that are read.
     else if (cache.peek(name) !== undefined) cache.set(name, after.row);

@@ -144,7 +144,7 @@ test('a large common prefix costs a seek, and small ones are read together', asy
   }
 });
 
-test('a common prefix is sought again only after a change up to its first row', async () => {
+test('a common prefix is sought again only after the deletion of its first row', async () => {
   const { index, write, scan } = await scene();
   const firsts = async () => sortsOf((await scan({ sparse: { ...all, delimiter: '/' } })).rows);
   await write(['a/2', 'a/3', 'c/2', 'd/2'], false);
@@ -154,10 +154,20 @@ test('a common prefix is sought again only after a change up to its first row', 
   expect(await firsts()).toEqual(['a/2', 'c/2', 'd/1']);
   await write(['a/4'], false);
   expect([await firsts(), index.entries]).toEqual([['a/2', 'c/2', 'd/1'], 0]);
+  await write(['a/2', 'c/2', 'd/0'], false, Buffer.from('new'));
+  const { rows } = await scan({ sparse: { ...all, delimiter: '/' } });
+  const shown = rows.map(({ sort, meta }) => `${sort} ${meta}`);
+  expect([shown, index.entries]).toEqual([['a/2 new', 'c/2 new', 'd/0 new'], 0]);
+  await write(['d/0'], true);
   await write(['b/1'], false);
   expect(await firsts()).toEqual(['a/2', 'b/1', 'c/2', 'd/1']);
   await write(['a/2'], true);
   expect(await firsts()).toEqual(['a/3', 'b/1', 'c/2', 'd/1']);
+});
+
+test('a partition key that was never written costs no scan of the index', async () => {
+  const { index, scan } = await scene();
+  expect([(await scan()).rows, index.scans]).toEqual([[], 0]);
 });
 
 test('a page ends with a tombstone when it has read too many', async () => {

@@ -29,8 +29,8 @@ test('a change drops only the run around its row', async () => {
   const cache = new ScanCache();
   await cache.during('p', async (scan) => {
     for (const at of [1, 2, 4]) scan.addRun(run(at));
-    for (const at of [2, 3, 5]) cache.rowChanged('p', key(at));
-    cache.rowChanged('other', key(1));
+    for (const at of [2, 3, 5]) cache.rowChanged('p', { key: key(at), sort: '' }, undefined);
+    cache.rowChanged('other', { key: key(1), sort: '' }, undefined);
     expect(scan.runs()).toEqual([run(1), run(4)]);
   });
 });

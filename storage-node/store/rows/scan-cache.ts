@@ -2,12 +2,15 @@
  * What listings have read and would only pass again: runs of tombstones, and the way from one
  * common prefix to the first row of the next.
  *
- * Invariant: a cached range describes the committed rows. A change drops the ranges around its row
- * in the step that makes it visible, and a scan adds none that has changed since it began.
+ * Invariant: a cached range describes the committed rows. A change drops or corrects the ranges
+ * around its row in the step that makes it visible, and a scan adds none that has changed since it
+ * began.
  */
 import type { Row } from '#wire';
 import { addSums, type Sums } from '../../digest.ts';
 import { begunBefore, contains, endedAt, type KeyRange, KeyRanges } from './key-ranges.ts';
+import { indexedMetaBytesMax } from './row-entry.ts';
+import { type RowState, rowOf } from './row-state.ts';
 
 /** A range without a live row. `rows` counts its tombstones. */
 export interface TombstoneRun extends KeyRange, Readonly<Sums> {}
@@ -25,6 +28,12 @@ export interface CacheOfScan {
   addRun(run: TombstoneRun): void;
   seekFrom(key: string): Seek | undefined;
   addSeek(seek: Seek): void;
+}
+
+interface ChangedKey {
+  /** In the index. */
+  readonly key: string;
+  readonly sort: string;
 }
 
 /** A change makes the next listing read this many tombstones again. */
@@ -67,10 +76,16 @@ export class ScanCache {
     }
   }
 
-  rowChanged(partition: string, key: string): void {
+  /** `row` is undefined once it is purged. */
+  rowChanged(partition: string, { key, sort }: ChangedKey, row: RowState | undefined): void {
     for (const scan of this.scans) if (scan.partition === partition) scan.changed.push(key);
     this.runs.dropAround(partition, key);
-    this.seeks.dropAround(partition, key);
+    const seek = this.seeks.dropAround(partition, key);
+    if (seek === undefined || row?.meta === undefined || row.deleted || row.lost) return;
+    // It is not known how many of a range's tombstones precede another row than its last.
+    const until = `${key}\0`;
+    if ((seek.rows === 0 || seek.until === until) && row.meta.length <= indexedMetaBytesMax)
+      this.addSeek(partition, { ...seek, until, row: rowOf(sort, row, row.meta) });
   }
 
   private addSeek(partition: string, seek: Seek): void {
