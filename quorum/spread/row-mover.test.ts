@@ -152,6 +152,32 @@ test('a write that a handoff accepted before the move and returns afterwards is 
   );
 });
 
+test('a copy that the new shard refuses does not hide a write to the old one', async () => {
+  const world = new TestReplicas({ replicas: 3, devices: 3 });
+  const [behind, ahead] = [world.cluster(), world.cluster()];
+  const rowOf = (text: string) => ({ meta: Buffer.from(text), bytes: 0, body: Buffer.alloc(0) });
+  const { version } = await world.run(behind.tables.put(ref, rowOf('old')));
+  const moved = { ...ref, partition: 'q' };
+  let racing: Promise<unknown> | undefined;
+  for (const { service, memory } of world.devices) {
+    // A crash leaves such a promise on every row of a partition key.
+    await memory.prepareRow(keyOf(new KeyHasher(salt), moved), { ...version, epoch: 1 });
+    const accept = service.acceptRow.bind(service);
+    service.acceptRow = async (write) => {
+      if (write.key.partition === 'q') {
+        racing ??= behind.tables.put({ ...ref, ...steps[1] }, rowOf('new'));
+        await racing;
+      }
+      return accept(write);
+    };
+  }
+  const sealing = ahead.tables.update({ ...ref, ...steps[2] }, () => 'keep');
+  const [sealed] = await world.run(Promise.allSettled([sealing]));
+  await world.run(carryAll(ahead));
+  expect((await world.run(ahead.tables.get(moved)))?.meta.toString()).toBe('new');
+  expect(sealed).toMatchObject({ reason: { kind: 'busy', code: 'row-promised' } });
+});
+
 test('a tombstone has the same version in the old and the new shard', async () => {
   const world = new TestReplicas({ replicas: 3, devices: 3 });
   const { tables } = world.cluster();

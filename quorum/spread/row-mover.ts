@@ -8,7 +8,7 @@
  *    harmless.
  * 2. The old row is marked by compare-and-set if it is unchanged. Otherwise the copy is repeated.
  */
-import { isFailure, type KeyedLocks } from '#common';
+import { Failure, isFailure, type KeyedLocks } from '#common';
 import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { gather, skipSuspended } from '../gather.ts';
@@ -122,9 +122,10 @@ export class RowMover {
           row = await reader.read(from, true);
         }
         if (isMoved(row)) return;
-        if (row !== undefined) await this.bring(to, row, frees);
-        if (await register.leave(from, row?.version, attempt >= core.settings.updateAttemptsMax))
-          return;
+        const isLast = attempt >= core.settings.updateAttemptsMax;
+        if (row === undefined || (await this.bring({ from, to, step }, row, frees))) {
+          if (await register.leave(from, row?.version, isLast)) return;
+        } else if (isLast) throw copyRefused(to);
       }
     });
   }
@@ -142,9 +143,9 @@ export class RowMover {
    * Once no process writes to the old shard, the marker needs no compare-and-set. It is only just
    * newer than the copied row, so it does not hide a later write that a handoff has yet to return.
    */
-  private async pass({ from, to }: MovingRowKeys, row: Row, frees: boolean): Promise<boolean> {
-    await this.bring(to, row, frees);
-    const { verdict } = await this.accept(writeOf(from, movedBallot(row.version), undefined));
+  private async pass(way: MovingRowKeys, row: Row, frees: boolean): Promise<boolean> {
+    await this.bring(way, row, frees);
+    const { verdict } = await this.accept(writeOf(way.from, movedBallot(row.version), undefined));
     return verdict === 'enough';
   }
 
@@ -161,16 +162,19 @@ export class RowMover {
     }
   }
 
-  /** Returns once a majority of the new shard holds the row or a newer one. */
-  private async bring(to: RowKey, row: Row, frees: boolean): Promise<void> {
+  /** True once a majority of the new shard holds the row or a newer one, as always in `carry`. */
+  private async bring({ to, step }: MovingRowKeys, row: Row, frees: boolean): Promise<boolean> {
     const { verdict, quorum } = await this.accept(withReserve(copyOf(to, row, row.version), frees));
-    if (verdict === 'enough') return;
+    if (verdict === 'enough') return true;
     // Before the read, which would complete a minority's copy from the devices' reserve.
     checkSpace(quorum);
     const there = await this.parts.reader.read(to, false);
-    if (there !== undefined && compareVersions(there.version, row.version) >= 0) return;
-    // A pending promise blocks the copy. Keep its epoch if possible: the old shard may get writes.
+    if (there !== undefined && compareVersions(there.version, row.version) >= 0) return true;
+    // A promise blocks the copy. A new version would hide the writes that the old shard still gets.
+    if (step !== 'carry') return false;
+    // Keep its epoch if possible: a handoff may yet return a write to the old shard.
     await this.parts.register.renew({ ...to, epoch: 0 }, row, frees);
+    return true;
   }
 
   private async accept(write: RowWrite): Promise<AcceptResult> {
@@ -186,4 +190,9 @@ export class RowMover {
     });
     return { verdict, quorum };
   }
+}
+
+function copyRefused({ table }: RowKey): Failure {
+  const message = 'The row cannot move to its new shard yet. Retry the request';
+  return new Failure('busy', 'row-promised', message, { facts: { table } });
 }
