@@ -56,6 +56,11 @@ test('a row that is overwritten before its body is read is first written to a ma
   expect(texts.filter((text) => text === 'rival').length).toBeGreaterThan(1);
 });
 
+test('a write-back does not count a device that is being refilled', async () => {
+  const { read } = await start('211', { accepts: '.xr' });
+  expect(await read()).toBe('1');
+});
+
 test('a rejected write-back starts the read again, after a backoff', async () => {
   const { world, read } = await start('211', { accepts: '.ww' });
   expect([await read(), world.core.backoffs]).toEqual(['rival', [1]]);

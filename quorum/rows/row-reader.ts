@@ -19,7 +19,7 @@ import { gather, type ReplicaSet, readOrder, sendHedged, shortestLimitMs } from 
 import { Quorum, quorumFailure, type ReplicaAnswer, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { copyOf, newestOf, payloadBytes, withReserve } from './row-key.ts';
-import type { RowRegister } from './row-register.ts';
+import { checkNotRefilling, type RowRegister } from './row-register.ts';
 import type { RowRepair } from './row-repair.ts';
 
 interface Seen {
@@ -147,6 +147,8 @@ export class RowReader {
         const reply = await replica.call('row', payloadBytes(write), (device) =>
           device.acceptRow(write),
         );
+        // Such a device takes a copy whatever it has promised.
+        checkNotRefilling(reply);
         if (reply.outcome === 'superseded') quorum.no(reply.by);
         else quorum.yes(replica.device, undefined);
       },
