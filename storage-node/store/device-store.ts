@@ -158,7 +158,7 @@ export class DiskDevice implements DeviceStore {
       pacer.beginWrite();
       try {
         const isRefilling = refill.active;
-        const outcome = await rows.accept(write);
+        const outcome = await rows.accept(write, isRefilling);
         return isRefilling && outcome.outcome === 'ok' ? { ...outcome, refilling: true } : outcome;
       } finally {
         pacer.endWrite();

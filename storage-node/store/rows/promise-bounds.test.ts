@@ -188,9 +188,38 @@ test('a bound that could not be written covers nothing', async () => {
   ]);
   store.isFailing = false;
   await store.world.clock.advance(freshMs);
+  await store.outcomeOf('a', at(4), 'other');
   await store.prepare('a', at(5));
   await store.crash();
   expect(await store.outcomeOf('a', at(4))).toBe('superseded');
+});
+
+test.each([0, 1])('a failed write does not come back behind a promise (%i)', async (writes) => {
+  const store = await Store.open();
+  await store.update('a', at(1));
+  store.isFailing = true;
+  await expect(store.outcomeOf('a', at(2))).rejects.toThrow();
+  store.isFailing = false;
+  await store.world.clock.advance(freshMs);
+  if (writes > 0) await store.outcomeOf('b', at(2));
+  const before = store.syncs;
+  expect(await store.prepare('a', at(3))).toMatchObject({ row: { version: at(1) } });
+  const isLogged = store.syncs > before;
+  store.world.kill();
+  store.world = store.world.next();
+  await store.start(10_000);
+  expect((await store.device.readRow(keyOf('a'), { body: false }))?.version).toEqual(at(1));
+  expect(isLogged).toBe(writes === 0);
+});
+
+test('a store that is refilled takes copies below its floor, and nothing else', async () => {
+  const store = await Store.open();
+  await store.update('a', at(1));
+  await store.crash();
+  await store.device.markRolledBack(true);
+  expect(await store.accept(keyOf('a'), at(5))).toEqual(floorAt(2000));
+  expect(await store.accept(keyOf('a'), at(5), true)).toMatchObject({ outcome: 'ok' });
+  expect(await store.accept(keyOf('a'), at(4), true)).toEqual({ outcome: 'superseded', by: at(5) });
 });
 
 test('a prepare does not return a row whose write fails', async () => {

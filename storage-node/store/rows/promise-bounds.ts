@@ -85,6 +85,8 @@ export class PromiseBounds {
 
   /** Resolves when a durable bound covers the promise. Undefined if the caller must log it. */
   keep(at: NamedKey, ballot: Version): Promise<void> | undefined {
+    // A failed accept must not come back behind the promise. Logging the promise truncates it.
+    if (this.parts.committer.hasFailedRecords) return undefined;
     const bound = this.bounds.get(at.aggregate) ?? this.begin(at.aggregate, ballot);
     if (bound === undefined || !isOpenFor(bound, ballot)) return undefined;
     const covered = ballot.timeUs < bound.durableUs ? durable : this.raiseFor(bound, ballot);

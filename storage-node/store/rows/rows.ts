@@ -72,11 +72,12 @@ export class Rows {
     this.bounds = new PromiseBounds({ ...options, logPromise });
   }
 
-  accept(write: RowWrite): Promise<AcceptOutcome> {
+  accept(write: RowWrite, isRefilling: boolean): Promise<AcceptOutcome> {
     const at = named(write.key);
     // Before any await, so that the other replicas in this thread can share the result.
     const fields = recordOf(write);
-    return this.decideWrite(at, () => this.acceptNow(at, write, fields), write.heldSinceUs);
+    const accept = () => this.acceptNow(at, write, fields, isRefilling);
+    return this.decideWrite(at, accept, write.heldSinceUs);
   }
 
   private decideWrite<T>(
@@ -98,6 +99,7 @@ export class Rows {
     at: NamedKey,
     write: RowWrite,
     fields: RecordFields,
+    isRefilling: boolean,
   ): Promise<AcceptOutcome> {
     this.options.committer.checkSpace();
     // No await from here to the append, so a later fence becomes durable after this row.
@@ -105,7 +107,11 @@ export class Rows {
     this.options.fences.checkReferences(write.heldSinceUs);
     const before = this.registers.currentPastCache(at);
     const pending = this.registers.pending.get(at.name);
-    const state = this.stateOf(at, before);
+    // A refill cannot wait for a new ballot, whose prepare may need this very store.
+    const state =
+      isRefilling && write.copied === true
+        ? { accepted: before.row?.version, promised: undefined }
+        : this.stateOf(at, before);
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
     if (by !== undefined) return { outcome: 'superseded', by };
     const decision = decideAccept(state, write.version);
