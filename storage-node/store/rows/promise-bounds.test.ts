@@ -172,6 +172,50 @@ test.each([
   expect(await store.accept(keyOf('a'), older)).toEqual({ outcome: 'superseded', by: ballot });
 });
 
+test('each partition key gets its floor', async () => {
+  const store = await Store.open();
+  for (const partition of ['x', 'y'])
+    for (const sort of ['a', 'b']) await store.prepare(sort, at(5), partition);
+  expect(await store.crash(0)).toBe(2000);
+  for (const partition of ['x', 'y'])
+    expect(await store.accept(keyOf('b', partition), at(4))).toEqual(floorAt(2000));
+});
+
+test('a ballot at the bound is logged, while the bound is written and afterwards', async () => {
+  const store = await Store.open();
+  // Cached rows keep the order of the prepares.
+  for (const sort of ['a', 'b']) await store.outcomeOf(sort, at(0));
+  await Promise.all([store.prepare('a', at(1)), store.prepare('b', at(2000))]);
+  await store.prepare('c', at(2000));
+  await store.crash();
+  for (const sort of ['b', 'c'])
+    expect(await store.accept(keyOf(sort), at(4))).toEqual({ outcome: 'superseded', by: at(2000) });
+});
+
+test('a clock that is set back does not lower a bound', async () => {
+  const store = await Store.open();
+  await store.prepare('a', at(5));
+  await store.world.clock.advance(1000);
+  store.world.clock.earliestUs = () => at(-60_000).timeUs;
+  await store.outcomeOf('b', at(6));
+  await store.crash();
+  expect(await store.accept(keyOf('a'), at(4))).toEqual(floorAt(2000));
+});
+
+test('a bound that is being lowered takes no promise', async () => {
+  const store = await Store.open();
+  await store.update('a', at(1));
+  await store.world.clock.advance(3000);
+  store.isFailing = true;
+  await expect(store.outcomeOf('a', at(3000), 'other')).rejects.toThrow();
+  store.isFailing = false;
+  await store.world.clock.advance(freshMs);
+  await store.prepare('b', at(5));
+  const before = store.syncs;
+  await store.prepare('c', at(5));
+  expect(store.syncs).toBe(before + 1);
+});
+
 test('a floor has the epoch of its promises', async () => {
   const store = await Store.open();
   await store.prepare('a', inEpoch(at(5), 2));
@@ -243,6 +287,7 @@ test('promises beyond the limits are logged', async () => {
   const inOwnPartition = (n: number) => store.prepare('a', at(1), `${n}`);
   await syncsOf(63, inOwnPartition);
   expect(await syncsOf(63, inOwnPartition)).toBe(0);
+  await syncsOf(64, inOwnPartition);
   expect(await syncsOf(64, inOwnPartition)).toBe(1);
 });
 
