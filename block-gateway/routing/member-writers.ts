@@ -61,6 +61,11 @@ export class MemberWriters implements WriterPolicy {
     return volume.isReplicated && !this.isOnlyMachine;
   }
 
+  /** A client that may have lost writes gets errors instead. Such a guest prevents a takeover. */
+  mayResend(writer: NbdWriter): boolean {
+    return writer.client.host !== undefined || this.outlivesGateway(writer);
+  }
+
   /** After a takeover this gateway's map is stale. */
   readsNeedLease(writer: NbdWriter): boolean {
     return !this.isWriteBack(writer);
@@ -103,10 +108,7 @@ export class MemberWriters implements WriterPolicy {
     this.volumes.set(volume, state);
     volume.ended.addEventListener('abort', () => {
       this.volumes.delete(volume);
-      // Clients resend to the next holder. Those that may have lost writes get errors instead.
-      const resending = [...state.writers].filter(
-        (writer) => writer.client.host !== undefined || this.outlivesGateway(writer),
-      );
+      const resending = [...state.writers].filter((writer) => this.mayResend(writer));
       if (volume.isReplicated) for (const writer of resending) writer.cut();
     });
     this.schedule();

@@ -10,6 +10,7 @@ import { until } from '#common/testing/until';
 import { sliceOfBlob } from '#wire/slices';
 import { noHolder } from '../engine/head/head.ts';
 import { changeHead, findHead } from '../engine/head/head-row.ts';
+import { raiseEpoch } from '../engine/head/raise-epoch.ts';
 import { PeerRouter } from '../routing/peer-router.ts';
 import { type Client, command, request } from '../testing/raw-nbd-client.ts';
 import { gatewayOn, type Remains, startThreadedGateway } from '../testing/threaded-gateway.ts';
@@ -303,6 +304,23 @@ describe('a volume in a worker', () => {
     await until(async () => (await rounds()) === 1);
     await write(client, 2);
     expect(await rounds()).toBe(2);
+    router.close();
+  });
+
+  it.each([
+    [0, 0, 'refused'],
+    [1, 0, 'refused'],
+    [1, 1, 'closed'],
+  ])('is taken over in thread %i beside %i members: a flush is %s', async (thread, others, end) => {
+    const { id, client, volume } = await connected(thread, { durability: 'replicated' });
+    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
+    router.writers.noteOthers(others);
+    await volume.flush();
+    await write(client, 1);
+    await raiseEpoch(gateway.store, id, (head) => ({ ...head, gateway: noHolder }));
+    await write(client, 2);
+    // A client that is disconnected would continue at the next holder, without block 1.
+    expect(await client.call({ type: command.flush })).toBe(end);
     router.close();
   });
 });

@@ -40,7 +40,12 @@ interface Served {
 }
 
 /** For a connection that the main thread has ended already. */
-const strictest: WriterRules = { isWriteThrough: true, readsNeedLease: true, isMember: true };
+const strictest: WriterRules = {
+  isWriteThrough: true,
+  mayResend: true,
+  readsNeedLease: true,
+  isMember: true,
+};
 
 export class WorkerVolume {
   /** Set once the volume is closed here. */
@@ -59,7 +64,7 @@ export class WorkerVolume {
       if (volume.failed !== undefined && isHandedOver(volume.failed)) return;
       // As in `MemberWriters`: the clients resend their requests to the next holder.
       for (const [id, { connection }] of this.served)
-        if (volume.isReplicated && this.rulesOf(id).isMember) connection.destroy();
+        if (volume.isReplicated && this.rulesOf(id).mayResend) connection.destroy();
       parts.onChange();
     });
   }

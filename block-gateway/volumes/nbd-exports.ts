@@ -314,6 +314,7 @@ class VolumeExports implements NbdExports {
       writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always';
     const rules = () => ({
       isWriteThrough: isWriteThrough(),
+      mayResend: policy().mayResend(writer),
       readsNeedLease: policy().readsNeedLease(writer),
       isMember: policy().isMember,
     });

@@ -27,6 +27,7 @@ export interface VolumeSeat {
 /** The decisions of the `WriterPolicy` for one connection, for a thread that cannot call it. */
 export interface WriterRules {
   readonly isWriteThrough: boolean;
+  readonly mayResend: boolean;
   readonly readsNeedLease: boolean;
   readonly isMember: boolean;
 }

@@ -19,12 +19,14 @@ export interface NbdWriter {
 }
 
 export interface WriterPolicy {
-  /** A member's reads wait out a partition, and its clients can resend to another holder. */
+  /** A member's reads wait out a partition. */
   readonly isMember: boolean;
   /** Resolves when the connection may be served. */
   admit(writer: NbdWriter): Promise<void>;
   /** Whether the client could continue after this gateway has lost its unflushed writes. */
   outlivesGateway(writer: NbdWriter): boolean;
+  /** Whether it is disconnected when a `replicated` volume fails, to resend to the next holder. */
+  mayResend(writer: NbdWriter): boolean;
   readsNeedLease(writer: NbdWriter): boolean;
   mayReadNow(writer: NbdWriter): boolean;
   read(writer: NbdWriter, read: () => Promise<void>): Promise<void>;

@@ -30,6 +30,7 @@ export function soleRouter(
       isMember: false,
       admit: async () => {},
       outlivesGateway: (writer) => mayBeRemote(writer, context),
+      mayResend: () => false,
       readsNeedLease: () => false,
       mayReadNow: () => true,
       read: (_writer, read) => read(),
