@@ -9,12 +9,15 @@ import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { ifThere } from './if-there.ts';
 import type { Logger } from './log.ts';
 import { type Random, randomHex } from './random.ts';
+import { isInImage } from './system/environment.ts';
 import { loadMapping, type Mapping } from './system/mapping.ts';
 import { pollUntil } from './time/poll.ts';
 
 export interface KeptMemory {
   /** The tmpfs directory, for `joinKeptMemory`. */
   readonly path: string;
+  /** False in a container, whose tmpfs is discarded when its main process ends. */
+  readonly outlivesProcess: boolean;
   /** The tmpfs directory was removed at run time, so nothing survives a crash any more. */
   readonly isLost: boolean;
   /** The previous process's memory is gone, although the machine has not restarted since. */
@@ -233,6 +236,7 @@ function nameNow(folder: string): string | undefined {
 const fullCodes = ['ENOSPC', 'EDQUOT', 'ENOMEM'];
 
 class MappedFiles implements KeptMemory {
+  readonly outlivesProcess = !isInImage();
   isLost = false;
   readonly wasLost: boolean;
   private readonly own: Held;

@@ -3,6 +3,7 @@ import type { KeptMemory } from './kept-memory.ts';
 
 export class MemoryKept implements KeptMemory {
   readonly path = '/dev/shm/simulated';
+  outlivesProcess = true;
   isLost = false;
   wasLost = false;
   private readonly there = new Map<string, Buffer>();

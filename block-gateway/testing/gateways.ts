@@ -3,6 +3,7 @@ import {
   type BackgroundWork,
   createMetrics,
   Failure,
+  type KeptMemory,
   MemoryDisk,
   seededRandom,
   silentLogger,
@@ -60,12 +61,17 @@ export class Gateways {
     return copy;
   }
 
-  async start(cluster = singleMachine, keys = noKeyStore): Promise<FreezingGateway> {
+  async start(
+    cluster = singleMachine,
+    keys = noKeyStore,
+    memory?: KeptMemory,
+  ): Promise<FreezingGateway> {
     const { rows, contents, fences } = this.store;
     const view = Object.assign(new MemoryStore(), { rows, contents, fences });
     const volumes = await createVolumes({
       cluster,
       keys,
+      memory,
       tables: view.tables,
       blobs: view.blobs,
       gateway: `gateway-${++this.started}`,

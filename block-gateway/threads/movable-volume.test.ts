@@ -323,6 +323,18 @@ describe('a volume in a worker', () => {
     expect(await client.call({ type: command.flush })).toBe(end);
     router.close();
   });
+
+  it('gives write-through on a sole member whose memory ends with its container', async () => {
+    gateway.memory.outlivesProcess = false;
+    const { client, volume } = await connected(1, { durability: 'replicated' });
+    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
+    router.writers.noteOthers(0);
+    await volume.flush();
+    const { flushRounds: before } = await volume.stats();
+    await write(client, 1);
+    expect((await volume.stats()).flushRounds).toBe(before + 1);
+    router.close();
+  });
 });
 
 it('spreads the volumes of a busy main thread, within the memory of the process', async () => {

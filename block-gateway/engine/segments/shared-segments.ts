@@ -74,6 +74,12 @@ export class SharedSegments implements SegmentMemory {
     this.draft = this.makeRecord(options.draftBytes)?.record;
   }
 
+  /** Whether the next process would find the unflushed writes. */
+  get survivesCrash(): boolean {
+    const { memory } = this.options;
+    return !this.isPartial && memory?.outlivesProcess === true && !memory.isLost;
+  }
+
   private find(name: string): void {
     const { memory } = this.options;
     const first = Buffer.alloc(pageBytes);

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { MemoryKept } from '#common/memory-kept';
+import { noKeyStore } from '../../engine/ciphers.ts';
 import type { NbdOrigin } from '../../nbd/exports.ts';
 import type { BlockGatewaySettings } from '../../settings.ts';
 import { smallSettings } from '../../testing/engine-fixture.ts';
@@ -9,12 +11,14 @@ import type { CreateVolume } from '../service.ts';
 async function start(request: Partial<CreateVolume>, settings: Partial<BlockGatewaySettings> = {}) {
   const world = new Gateways({ ...smallSettings, idleSealMs: 2000, ...settings });
   const cloud = { machines: 1, disks: 1 };
-  const { volumes } = await world.start({
+  const traits = {
     hasSeveralMachines: () => cloud.machines > 1,
     hasThreeDisks: () => cloud.disks >= 3,
-  });
+  };
+  const memory = new MemoryKept();
+  const { volumes } = await world.start(traits, noKeyStore, memory);
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...request });
-  return { world, cloud, volumes, id };
+  return { world, cloud, memory, volumes, id };
 }
 
 test.each(['machines', 'disks'] as const)(
@@ -94,3 +98,15 @@ test('a local TCP client keeps write-back until the cloud has several machines',
   cloud.machines = 2;
   expect(disk.isWriteThrough?.()).toBe(true);
 });
+
+test.each([{ outlivesProcess: false }, { isLost: true }])(
+  'a local TCP client of a replicated volume gets write-through with the shared memory %j',
+  async (state) => {
+    const { memory, volumes, id } = await start({ durability: 'replicated' });
+    Object.assign(memory, state);
+    const { exportName } = await volumes.attach({ volume: id });
+    const options = { client: { local: false, tls: false }, contexts: [], cut: () => {} };
+    const disk = await volumeExports(volumes).attach(exportName, options);
+    expect(disk.isWriteThrough?.()).toBe(true);
+  },
+);

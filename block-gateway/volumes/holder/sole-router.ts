@@ -29,7 +29,7 @@ export function soleRouter(
     writers: {
       isMember: false,
       admit: async () => {},
-      outlivesGateway: (writer) => mayBeRemote(writer, context),
+      outlivesGateway: (writer) => mayOutlive(writer, context),
       mayResend: () => false,
       readsNeedLease: () => false,
       mayReadNow: () => true,
@@ -56,8 +56,15 @@ export function soleRouter(
   };
 }
 
-/** Local TCP may be a tunnel. That is assumed if the volume can outlive this machine. */
-function mayBeRemote({ client, volume }: NbdWriter, { cluster }: EngineContext): boolean {
+function mayOutlive({ client, volume }: NbdWriter, context: EngineContext): boolean {
   const isTcp = !client.local && client.host === undefined;
-  return client.remote === true || (isTcp && volume.isReplicated && cluster.hasSeveralMachines());
+  return client.remote === true || (isTcp && volume.isReplicated && !mayWriteBackLocally(context));
+}
+
+/**
+ * For the local clients of a `replicated` volume. They outlive a gateway that crashes without its
+ * shared memory, and may be tunnels, which matters once the volume can outlive this machine.
+ */
+export function mayWriteBackLocally({ cluster, sharedSegments }: EngineContext): boolean {
+  return sharedSegments.survivesCrash && !cluster.hasSeveralMachines();
 }
