@@ -10,6 +10,7 @@ export interface WasmMemory {
 /** Only the parts that are used here, because the project has no DOM types. */
 declare const WebAssembly: {
   readonly Memory: new (size: { readonly initial: number }) => WasmMemory;
+  validate(bytes: Uint8Array<ArrayBuffer>): boolean;
   readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => object;
   readonly Instance: new (
     module: object,
@@ -22,6 +23,9 @@ export const wasmPageBytes = 65_536;
 export function wasmMemory(bytes: number): WasmMemory {
   return new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
 }
+
+/** False for a module with SIMD on a processor without SSE4.1, such as QEMU's default. */
+export const canLoadWasm = (bytes: Uint8Array<ArrayBuffer>): boolean => WebAssembly.validate(bytes);
 
 export type WasmFunction = (...values: number[]) => void;
 

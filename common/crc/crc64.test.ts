@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createCRC64 } from 'hash-wasm';
 import { expect, test } from 'vitest';
 import { seededRandom } from '../random.ts';
@@ -28,4 +29,14 @@ test('it matches another implementation around the lengths of a remainder and a 
       const expected = other.init().update(pool.subarray(0, cut + length));
       expect(sum.digest().toString('hex'), `${length}`).toBe(expected.digest('hex'));
     }
+});
+
+test("it needs no SIMD, which QEMU's default processor lacks", () => {
+  const program = `
+    import { Crc64Nvme } from '${new URL('./crc64.ts', import.meta.url)}';
+    const sum = new Crc64Nvme();
+    sum.update(Buffer.alloc(4096, 0xff));
+    process.stdout.write(sum.digest().toString('hex'));`;
+  const flags = ['--no-enable-sse4-1', '--input-type=module', '--eval', program];
+  expect(execFileSync(process.execPath, flags, { encoding: 'utf8' })).toBe('c0ddba7302eca3ac');
 });

@@ -10,6 +10,7 @@
  */
 import { Buffer } from 'node:buffer';
 import {
+  canLoadWasm,
   loadWasm,
   wasmList,
   wasmMemory,
@@ -86,21 +87,28 @@ function loadEngine() {
     else for (let bit = 0; bit < 8; bit++) crc = (crc >> 1n) ^ ((crc & 1n) * polynomial);
     tables[at] = crc;
   }
-  const functions = [
-    { name: 'fold', parameters: 3, body: foldBody() },
-    { name: 'sum', parameters: 2, body: sumBody() },
-  ];
-  const find = loadWasm(wasmModule(functions), memory);
+  const moduleFor = (word: Word) =>
+    wasmModule([
+      { name: 'fold', parameters: 3, body: foldBody(word) },
+      { name: 'sum', parameters: 2, body: sumBody() },
+    ]);
+  const withSimd = moduleFor(vector);
+  const find = loadWasm(canLoadWasm(withSimd) ? withSimd : moduleFor(integer), memory);
   return { bytes: new Uint8Array(memory.buffer), fold: find('fold'), sum: find('sum') };
 }
 
 const op = {
   ...wasmOp,
-  xorVectors: wasmVector(0x51),
   xor64: [0x85],
   /** The byte at this index of a 64-bit value, times 8. */
   indexOf: (byte: number) => [0x42, 8 * byte, 0x88, 0xa7, ...wasmOp.i32(255), 0x71, 0x41, 3, 0x74],
 };
+
+/** What `fold` adds in one step. XOR has no carry, so the result is the same for both. */
+const vector = { bytes: vectorBytes, load: op.load, store: op.store, xor: wasmVector(0x51) };
+const integer = { bytes: 8, load: op.load64, store: op.store64, xor: op.xor64 };
+type Word = typeof vector;
+
 /** The locals of both functions. */
 const [at, end, sources, crc] = [0, 1, 2, 2];
 
@@ -109,15 +117,15 @@ const advance = (local: number, bytes: number) =>
 const untilEnd = [op.get(at), op.get(end), op.lessUnsigned, op.branchIf(0), op.end].flat();
 
 /** Adds to each vector those at `distances` before the place `remainderBytes` after `sources`. */
-function foldBody(): number[] {
+function foldBody({ bytes, load, store, xor }: Word): number[] {
   const addends = distances.flatMap((distance) => [
     op.get(sources),
-    op.load(remainderBytes - vectorBytes * distance),
-    op.xorVectors,
+    load(remainderBytes - vectorBytes * distance),
+    xor,
   ]);
   return [
-    ...[wasmList([]), op.loop, op.get(at), op.get(at), op.load(0), ...addends, op.store(0)],
-    ...[advance(sources, vectorBytes), advance(at, vectorBytes), untilEnd, op.end],
+    ...[wasmList([]), op.loop, op.get(at), op.get(at), load(0), ...addends, store(0)],
+    ...[advance(sources, bytes), advance(at, bytes), untilEnd, op.end],
   ].flat();
 }
 
