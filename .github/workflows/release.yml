@@ -22,7 +22,7 @@ jobs:
       - run: tools/release/release.sh check "$GITHUB_REF_NAME"
       - run: ./pileus test
 
-  # Native runners, because the build runs Node.js and compiles the checksum library.
+  # Native runners, because the build runs Node.js.
   build:
     needs: test
     strategy:

@@ -2,7 +2,7 @@
 # build.sh [FOLDER]: makes the Debian package of this program in FOLDER (default: here) and prints its path. Needs no root.
 #
 # 1. Lay out what `npm pack` would publish, with the packages that it runs with and a Node.js of its own, in /usr/lib/pileus.
-# 2. Write the manual page and the shells' completion from the commands' declarations. Compile the checksum library.
+# 2. Write the manual page and the shells' completion from the commands' declarations.
 # 3. Include the guest image, and build it first if run as root. Without it, the first start as root builds it.
 #
 # Needs: a Debian with npm. Environment: SOURCE_DATE_EPOCH (default: the last commit), for the times in the package; PILEUS_GUEST=no omits the guest image.
