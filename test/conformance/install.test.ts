@@ -95,6 +95,8 @@ test('runs the bundle until a source file changes', async () => {
     const ran = await run('sh', ['-x', launcher, word], { cwd: scratch, env: { PILEUS_JOIN: '' } });
     return /(light\/)?cli\/main\.\w+(?= \S+\n)/.exec(ran.stderr)?.[0];
   };
+  // It starts its servers by running its own main file again.
+  expect(await mainOf('testbed')).toBe('cli/main.js');
   // The help cannot load this file, and `status` loads it only when no cloud runs.
   fs.appendFileSync(join(sources, 'membership/folder/role-folder.ts'), '// changed\n');
   expect([await mainOf('--help'), await mainOf('status')]).toEqual([

@@ -45,6 +45,9 @@ const entries = [
 
 const thread = /new URL\('(\.[^']+)\.ts', import\.meta\.url\)/g;
 
+/** A source that names the running program can start it again, with any command. */
+const ownProgram = 'process.argv[1]';
+
 /** By source: the entry points that it starts. */
 const started = new Map<string, string[]>();
 
@@ -56,6 +59,7 @@ const sourceLocations = (folder: string, isLight: boolean): Plugin => ({
       const file = relative(real, path);
       const location = join(root, file);
       const text = fs.readFileSync(path, 'utf8');
+      if (text.includes(ownProgram)) started.set(file, [...commands.values()]);
       const contents = (isLight ? lightSource(real, file, text) : text)
         .replaceAll(thread, (_, name: string) => {
           const entry = relative(root, join(dirname(location), `${name}.ts`));
