@@ -43,3 +43,22 @@ test('an idle process probes twice a minute, and still notices a silent node', a
   await clock.advance(33_000);
   expect(heartbeat.isResponsive).toBe(false);
 });
+
+test.each([1000, 10_000])('a rest does not shorten the patience of %i ms', (heartbeatMs) => {
+  const lostAfterMs = (isIdle: boolean) => {
+    const clock = new VirtualClock();
+    let sentMs = 0;
+    const probe = () => {
+      sentMs = clock.monotonicMs();
+      return new Promise<boolean>(() => undefined);
+    };
+    const heartbeat = new Heartbeat({ clock, heartbeatMs, probe, isIdle: () => isIdle });
+    // Some other reply has arrived just before the probe.
+    while (heartbeat.isResponsive) {
+      if (sentMs === 0) heartbeat.noteMessage();
+      clock.step();
+    }
+    return clock.monotonicMs() - sentMs;
+  };
+  expect(lostAfterMs(true)).toBe(lostAfterMs(false));
+});

@@ -76,7 +76,9 @@ export class Heartbeat implements NodeContact {
     const tickMs = heartbeatMs / ticksPerProbe;
     const stalledMs = clock.monotonicMs() + quietTicksMax * tickMs;
     // At rest, the process's one wake-up stands for both ticks of an interval.
-    const isJoint = this.isResting && heartbeatMs >= restingTickMs;
+    // A probe is followed by ticks of the usual length, which measure the node's silence.
+    const mayProbe = this.ticks > 0 && this.ticks % ticksPerIdleProbe === 0;
+    const isJoint = this.isResting && !mayProbe && heartbeatMs >= restingTickMs;
     const ticks = isJoint && this.ticks % ticksPerProbe === 0 ? ticksPerProbe : 1;
     return clock.after(ticks > 1 ? untilRestingTick(clock) : onGrid(clock, tickMs), () => {
       // This process was stalled, so its own devices may have missed writes.
@@ -84,12 +86,12 @@ export class Heartbeat implements NodeContact {
       this.ticks += ticks;
       this.timer = this.tickLater();
       this.parts.onTick?.();
-      if (this.ticks % ticksPerIdleProbe === 0 || !this.isResting) this.tick(ticks);
+      if (this.ticks % ticksPerIdleProbe === 0 || !this.isResting) this.tick();
     });
   }
 
-  private tick(ticks: number): void {
-    this.quietTicks += ticks;
+  private tick(): void {
+    this.quietTicks += 1;
     if (this.isSilent) this.lost();
     if (this.quietTicks >= 2 * quietTicksMax) this.parts.onLongSilence?.();
     if (this.ticks % ticksPerProbe === 0) void this.probe();
