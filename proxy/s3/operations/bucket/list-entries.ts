@@ -102,7 +102,7 @@ export function renderPage(
 ): Promise<Buffer> {
   const render = (entry: ObjectListEntry): string =>
     entry.prefix === undefined
-      ? `<Contents><Key>${escapeXml(encode(entry.name))}</Key><LastModified>${listingDate(entry.modifiedUs)}</LastModified><ETag>&quot;${listedEtag(entry)}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size>${owner(entry)}<StorageClass>${entry.storageClass ?? standardClass}</StorageClass>${metadata?.(entry) ?? ''}</Contents>`
+      ? `<Contents><Key>${escapeXml(encode(entry.name))}</Key><LastModified>${listingDate(entry.modifiedUs)}</LastModified><ETag>&quot;${escapeXml(listedEtag(entry))}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size>${owner(entry)}<StorageClass>${entry.storageClass ?? standardClass}</StorageClass>${metadata?.(entry) ?? ''}</Contents>`
       : wrap('CommonPrefixes', element('Prefix', encode(entry.prefix)));
   const objects = entries.filter(({ prefix }) => prefix === undefined);
   const prefixes = entries.filter(({ prefix }) => prefix !== undefined);

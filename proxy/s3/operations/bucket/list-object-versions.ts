@@ -84,5 +84,5 @@ function renderEntry(
   const head = `<Key>${escapeXml(encode(entry.name))}</Key><VersionId>${escapeXml(entry.versionId)}</VersionId><IsLatest>${entry.isLatest}</IsLatest><LastModified>${listingDate(entry.modifiedUs)}</LastModified>`;
   return entry.isDeleteMarker
     ? `<DeleteMarker>${head}${details(entry)}</DeleteMarker>`
-    : `<Version>${head}<ETag>&quot;${listedEtag(entry)}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size><StorageClass>${entry.storageClass ?? standardClass}</StorageClass>${details(entry)}</Version>`;
+    : `<Version>${head}<ETag>&quot;${escapeXml(listedEtag(entry))}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size><StorageClass>${entry.storageClass ?? standardClass}</StorageClass>${details(entry)}</Version>`;
 }
