@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { seedsOf } from '../../common/testing/cases.ts';
 import type { Cluster } from '../cluster.ts';
 import { KeyHasher } from '../key-hash.ts';
@@ -160,7 +160,6 @@ test('a copy that the new shard refuses does not hide a write to the old one', a
   const moved = { ...ref, partition: 'q' };
   let racing: Promise<unknown> | undefined;
   for (const { service, memory } of world.devices) {
-    // A crash leaves such a promise on every row of a partition key.
     await memory.prepareRow(keyOf(new KeyHasher(salt), moved), { ...version, epoch: 1 });
     const accept = service.acceptRow.bind(service);
     service.acceptRow = async (write) => {
@@ -176,6 +175,26 @@ test('a copy that the new shard refuses does not hide a write to the old one', a
   await world.run(carryAll(ahead));
   expect((await world.run(ahead.tables.get(moved)))?.meta.toString()).toBe('new');
   expect(sealed).toMatchObject({ reason: { kind: 'busy', code: 'row-promised' } });
+});
+
+test('a new shard gets no bound of promises while the old one takes writes', async () => {
+  const world = new TestReplicas({ replicas: 1, devices: 1 });
+  const { tables } = world.cluster();
+  const prepare = vi.spyOn(world.devices[0]?.service ?? expect.unreachable(), 'prepareRow');
+  const row = { meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0) };
+  const bounded = [];
+  for (const step of steps) {
+    await world.run(tables.update({ ...ref, ...step }, () => row));
+    const [{ partition, mayBound }] = prepare.mock.lastCall ?? expect.unreachable();
+    bounded.push([partition, mayBound]);
+  }
+  expect(bounded).toEqual([
+    [ref.partition, true],
+    [ref.partition, true],
+    ['q', false],
+    ['q', true],
+    ['q', true],
+  ]);
 });
 
 test('a tombstone has the same version in the old and the new shard', async () => {

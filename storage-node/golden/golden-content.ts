@@ -114,5 +114,5 @@ export const goldenBound = {
 export async function fillGoldenBound(device: DeviceService): Promise<void> {
   // The first promise of a partition key is logged.
   for (const sort of ['first', goldenBound.key.sort])
-    await device.prepareRow({ ...goldenBound.key, sort }, goldenBound.ballot);
+    await device.prepareRow({ ...goldenBound.key, sort, mayBound: true }, goldenBound.ballot);
 }

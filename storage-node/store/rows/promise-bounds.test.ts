@@ -71,7 +71,7 @@ class Store {
   }
 
   prepare(sort: string, ballot: Version, partition?: string) {
-    return this.device.prepareRow(keyOf(sort, partition), ballot);
+    return this.device.prepareRow({ ...keyOf(sort, partition), mayBound: true }, ballot);
   }
 
   accept(key: RowKey, version: Version, copied = false) {
@@ -106,6 +106,14 @@ test('an update takes one sync while its partition key is written, and two after
     await store.accept(keyOf('b'), at(clock.monotonicMs()));
   }
   expect(await store.update('a', at(clock.monotonicMs()))).toBe(1);
+});
+
+test('a prepare that allows no bound is logged, and leaves no floor', async () => {
+  const store = await Store.open();
+  for (const sort of ['a', 'b']) await store.device.prepareRow(keyOf(sort), at(5));
+  expect(await store.crash(500)).toBe(0);
+  expect(await store.accept(keyOf('b'), at(4))).toEqual({ outcome: 'superseded', by: at(5) });
+  expect(await store.outcomeOf('c', at(4))).toBe('ok');
 });
 
 test('a promise in memory refuses older ballots and writes', async () => {

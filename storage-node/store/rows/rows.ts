@@ -224,7 +224,8 @@ export class Rows {
       await pending?.done;
       return { outcome: 'superseded', by };
     }
-    await (this.bounds.keep(at, ballot) ?? this.writePromise(at, ballot, before.row));
+    const kept = key.mayBound === true ? this.bounds.keep(at, ballot) : undefined;
+    await (kept ?? this.writePromise(at, ballot, before.row));
     // The coordinator counts the returned row as stored here.
     await pending?.done;
     if (before.row === undefined) return { outcome: 'promised', row: undefined };
