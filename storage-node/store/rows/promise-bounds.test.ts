@@ -18,6 +18,8 @@ const originUs = new SimulatedDevice().clock.nowUs();
 const at = (ms: number): Version => ({ timeUs: originUs + ms * 1000, coordinator: 1 });
 const floorAt = (ms: number) => ({ outcome: 'superseded', by: { ...at(ms), coordinator: 0 } });
 
+const syncFailure = new Error('the sync failed');
+
 class Store {
   world = new SimulatedDevice();
   private opened: DeviceStore | undefined;
@@ -51,7 +53,7 @@ class Store {
     clock.sleep = sleep;
     disk.faults.before = (operation, path) => {
       if (operation !== 'sync' || !path.endsWith('.log')) return;
-      if (this.isFailing) throw new Error('the sync failed');
+      if (this.isFailing) throw syncFailure;
       this.syncs += 1;
     };
     return waitedMs;
@@ -215,7 +217,7 @@ test('a bound that is being lowered takes no promise', async () => {
   await store.update('a', at(1));
   await store.world.clock.advance(3000);
   store.isFailing = true;
-  await expect(store.outcomeOf('a', at(3000), 'other')).rejects.toThrow();
+  await expect(store.outcomeOf('a', at(3000), 'other')).rejects.toBe(syncFailure);
   store.isFailing = false;
   await store.world.clock.advance(freshMs);
   await store.prepare('b', at(5));
@@ -250,7 +252,7 @@ test.each([0, 1])('a failed write does not come back behind a promise (%i)', asy
   const store = await Store.open();
   await store.update('a', at(1));
   store.isFailing = true;
-  await expect(store.outcomeOf('a', at(2))).rejects.toThrow();
+  await expect(store.outcomeOf('a', at(2))).rejects.toBe(syncFailure);
   store.isFailing = false;
   await store.world.clock.advance(freshMs);
   if (writes > 0) await store.outcomeOf('b', at(2));
