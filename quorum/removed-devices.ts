@@ -30,9 +30,6 @@ function withoutVote(service: DeviceService): DeviceService {
     get uploadBytesPerMs() {
       return service.uploadBytesPerMs;
     },
-    get linkBytesPerMs() {
-      return service.linkBytesPerMs;
-    },
     get connections() {
       return service.connections ?? 0;
     },

@@ -24,8 +24,8 @@ export interface StreamLag {
 const forgivenShare = 0.5;
 /** A node with at least this fraction of another's throughput is busy, not slow. */
 const paceShareMin = 0.25;
-/** More than 1 Gbit/s. */
-const fastBytesPerMs = 125_000;
+/** More than each of two nodes gets of 1 Gbit/s. */
+const fastBytesPerMs = 80_000;
 
 export class ReplicaStreams {
   readonly all: readonly ReplicaStream[];
@@ -54,7 +54,7 @@ export class ReplicaStreams {
 
   get isFast(): boolean {
     return this.all.every(
-      ({ replica }) => !replica.isRemote || replica.linkBytesPerMs > fastBytesPerMs,
+      ({ replica }) => !replica.isRemote || replica.uploadBytesPerMs > fastBytesPerMs,
     );
   }
 

@@ -143,10 +143,6 @@ export class Replica {
     return this.parts.service.uploadBytesPerMs ?? 0;
   }
 
-  get linkBytesPerMs(): number {
-    return this.parts.service.linkBytesPerMs ?? 0;
-  }
-
   get isMakingProgress(): boolean {
     return this.hasAnsweredBlobWithin(this.parts.settings.stragglerWaitMs);
   }

@@ -235,8 +235,6 @@ export interface DeviceService {
   readonly contact?: NodeContact | undefined;
   /** For a remote device: its node's recent throughput of streamed blobs, without idle time. */
   readonly uploadBytesPerMs?: number | undefined;
-  /** For a remote device: an estimate of what the link to its node can carry. */
-  readonly linkBytesPerMs?: number | undefined;
   /** For a remote device: a count of its connections, so that failures of earlier ones expire. */
   readonly connections?: number;
   /** Returns the row or its tombstone, or undefined if the device has neither. */

@@ -22,7 +22,7 @@ const windowsMax = 8;
 /** On a fast link, the window holds what the connection sends in this time. */
 const queuedMs = 25;
 /** Each message costs the node about as much as half a MiB of its payload. */
-const longPartBytes = 4 * 1024 * 1024;
+export const blobMessageBytesMax = 2 * 1024 * 1024;
 
 export class RemoteBlobWriter implements BlobWriter {
   private readonly exchange: Exchange;
@@ -64,9 +64,9 @@ export class RemoteBlobWriter implements BlobWriter {
     };
     for (const part of partsOf(chunks, this.partBytesMax())) {
       await this.waitForWindow();
-      const sentMs = await this.uploads.enter(part.length);
+      await this.uploads.enter(part.length);
       unanswered += 1;
-      this.sendPart(part, sentMs, answered);
+      this.sendPart(part, answered);
     }
     answered();
     await this.waitForWindow();
@@ -95,7 +95,7 @@ export class RemoteBlobWriter implements BlobWriter {
   }
 
   /** Calls `taken` when the node has acknowledged the part, so that its memory is free. */
-  private sendPart({ pieces, length }: Part, sentMs: number, taken: () => void): void {
+  private sendPart({ pieces, length }: Part, taken: () => void): void {
     this.unansweredBytes += length;
     const write = (to: Encoder) => {
       const start = to.begin(frameKind.appendBlob);
@@ -108,13 +108,13 @@ export class RemoteBlobWriter implements BlobWriter {
       this.wake?.();
     };
     const answered = () => {
-      this.uploads.leave(length, sentMs);
+      this.uploads.leave(length, 'acknowledged');
       settled();
       taken();
     };
     this.step(write, undefined, length >= payloadBytesMin).then(answered, (error: unknown) => {
       this.failure ??= { error };
-      this.uploads.leave(length);
+      this.uploads.leave(length, 'failed');
       settled();
     });
   }
@@ -135,17 +135,14 @@ export class RemoteBlobWriter implements BlobWriter {
     return Math.max(0, windowBytes - this.partBytesMax());
   }
 
-  /** Half of the connection's queue stays free for other requests. */
   private pacedBytes(): number {
-    const { blobWindowBytes, pendingBytesMax } = this.settings;
-    const bytesMax = Math.min(windowsMax * blobWindowBytes, pendingBytesMax / 2);
-    return Math.min(bytesMax, queuedMs * this.uploads.linkBytesPerMs);
+    return Math.min(windowsMax * this.settings.blobWindowBytes, queuedMs * this.uploads.bytesPerMs);
   }
 
   /** A power of two, so that the device writes whole blocks from the memory of the message. */
   private partBytesMax(): number {
     const halfBytes = 2 ** Math.floor(Math.log2(this.pacedBytes() / 2));
-    return Math.max(this.settings.batchBytesMax, Math.min(halfBytes, longPartBytes));
+    return Math.max(this.settings.batchBytesMax, Math.min(halfBytes, blobMessageBytesMax));
   }
 
   private checkGood(): void {

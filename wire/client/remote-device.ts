@@ -51,7 +51,7 @@ import {
   type TakeReply,
 } from './exchange.ts';
 import { PartReader } from './part-reader.ts';
-import { RemoteBlobWriter } from './remote-blob-writer.ts';
+import { blobMessageBytesMax, RemoteBlobWriter } from './remote-blob-writer.ts';
 import type { UploadWindow } from './upload-window.ts';
 
 /** `blobs`: calls that carry or delete a blob. `rows`: calls for one row. `control`: all others. */
@@ -78,9 +78,6 @@ const asSmallBlob: Route = { ...batched, channel: 'blobs' };
 const asLargeBlob: Route = { channel: 'blobs', alone: true, isBulk: true };
 const asBlobRead: Route = { ...asLargeBlob, alone: false };
 
-/** A longer blob is streamed. */
-const blobMessageBytesMax = 2 * 1024 * 1024;
-
 export class RemoteDevice implements DeviceService {
   private readonly number: number;
   private readonly connection: DeviceConnection;
@@ -94,10 +91,6 @@ export class RemoteDevice implements DeviceService {
 
   get uploadBytesPerMs(): number {
     return this.connection.uploads.bytesPerMs;
-  }
-
-  get linkBytesPerMs(): number {
-    return this.connection.uploads.linkBytesPerMs;
   }
 
   get connections(): number {

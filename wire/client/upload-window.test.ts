@@ -21,33 +21,15 @@ test('throughput ignores idle time, and falls while a node stalls', async () => 
   const clock = new VirtualClock();
   const window = new UploadWindow(clock, defaultsOf(wireSettings));
   for (let part = 0; part < 10; part++) {
-    const sentMs = await window.enter(1000);
+    await window.enter(1000);
     await clock.advance(10);
-    window.leave(1000, sentMs);
+    window.leave(1000, 'acknowledged');
     await clock.advance(5000);
   }
   expect(window.bytesPerMs).toBeCloseTo(100, -1);
   await window.enter(1000);
   await clock.advance(1000);
   expect(window.bytesPerMs).toBeLessThan(10);
-});
-
-test('a link counts as fast as its best part, until it has been slow for long', async () => {
-  const clock = new VirtualClock();
-  const window = new UploadWindow(clock, defaultsOf(wireSettings));
-  const send = async (parts: number, tookMs: number) => {
-    for (let part = 0; part < parts; part++) {
-      const sentMs = await window.enter(100_000);
-      await clock.advance(tookMs);
-      window.leave(100_000, sentMs);
-    }
-    return window.linkBytesPerMs;
-  };
-  await send(1, 2);
-  expect(await send(20, 10)).toBeCloseTo(49_000, -3);
-  expect(window.bytesPerMs).toBeLessThan(11_000);
-  expect(await send(30, 100)).toBeLessThan(12_000);
-  expect(await send(500, 100)).toBeLessThan(1100);
 });
 
 test('over TLS, parts grow on a fast link and arrive whole between small requests', async () => {
@@ -78,7 +60,7 @@ test('over TLS, parts grow on a fast link and arrive whole between small request
   for (let count = 0; count < 3; count++)
     await Promise.all([writer.append([chunk]), device.status(), device.statBlob(key)]);
   await writer.commit();
-  expect([lengths[0], Math.max(...lengths)]).toEqual([256 * 1024, 3 * 1024 * 1024]);
+  expect([lengths[0], Math.max(...lengths)]).toEqual([256 * 1024, 2 * 1024 * 1024]);
   for (let at = 0; at < 9; at++) {
     const [stored, from] = [await memory.readBlob(key, at << 20, 1 << 20), (at % 3) << 20];
     expect(stored.equals(chunk.subarray(from, from + (1 << 20)))).toBe(true);

@@ -4,10 +4,6 @@ import type { WireSettings } from '../settings.ts';
 
 /** The time constant of the moving average. Only time with parts in flight counts. */
 const averageMs = 1000;
-/** That of the best part's throughput, which few parts reach while streams queue behind others. */
-const peakMs = 10_000;
-/** On a link that has become slow, parts must shrink before they miss their deadline. */
-const peakFactorMax = 8;
 
 export class UploadWindow {
   private readonly clock: Clock;
@@ -15,7 +11,6 @@ export class UploadWindow {
   private bytes = 0;
   private busyMs = 0;
   private countedMs = 0;
-  private peakBytesPerMs = 0;
 
   constructor(clock: Clock, { pendingBytesMax, inFlightMax }: WireSettings) {
     this.clock = clock;
@@ -31,37 +26,20 @@ export class UploadWindow {
     return this.bytes / Math.max(1, this.busyMs);
   }
 
-  /**
-   * What the link can carry. The throughput is less while a processor or a disk is the limit, and
-   * the smaller parts that would follow from it cost the processors still more.
-   */
-  get linkBytesPerMs(): number {
-    const { bytesPerMs } = this;
-    return Math.max(bytesPerMs, Math.min(this.peakBytesPerMs, peakFactorMax * bytesPerMs));
+  enter(bytes: number): Promise<void> {
+    this.count();
+    return this.gate.enter(bytes);
   }
 
-  /** Resolves with the time at which the part may be sent. */
-  async enter(bytes: number): Promise<number> {
+  leave(bytes: number, outcome: 'acknowledged' | 'failed'): void {
     this.count();
-    await this.gate.enter(bytes);
-    return this.clock.monotonicMs();
-  }
-
-  /** `sentMs` is what `enter` gave, and undefined for a part that failed. */
-  leave(bytes: number, sentMs?: number): void {
-    this.count();
+    if (outcome === 'acknowledged') this.bytes += bytes;
     this.gate.leave(bytes);
-    if (sentMs === undefined) return;
-    this.bytes += bytes;
-    const bytesPerMs = bytes / Math.max(1, this.countedMs - sentMs);
-    this.peakBytesPerMs = Math.max(this.peakBytesPerMs, bytesPerMs);
   }
 
   private count(): void {
     const nowMs = this.clock.monotonicMs();
-    const passedMs = this.gate.inUse > 0 ? nowMs - this.countedMs : 0;
-    const decay = Math.exp(-passedMs / averageMs);
-    this.peakBytesPerMs *= Math.exp(-passedMs / peakMs);
+    const decay = this.gate.inUse > 0 ? Math.exp((this.countedMs - nowMs) / averageMs) : 1;
     this.bytes *= decay;
     this.busyMs = this.busyMs * decay + averageMs * (1 - decay);
     this.countedMs = nowMs;
