@@ -38,7 +38,7 @@ export async function* readPoint(
 ): SparseBytes {
   const end = offset + length;
   const sectorsEnd = Math.ceil(end / sectorBytes) * sectorBytes;
-  for (let from = offset - (offset % sectorBytes); from < end; ) {
+  for (let from = offset - (offset % sectorBytes); from < end;) {
     let bytes = Math.min(readBytes, sectorsEnd - from);
     if (volume.isHole(from, bytes)) {
       bytes = volume.allocation(from, sectorsEnd - from, 1)[0]?.bytes ?? bytes;

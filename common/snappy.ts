@@ -14,7 +14,7 @@ export function unpackSnappy(packed: Buffer, bytesMax: number): Buffer | undefin
   if (length > bytesMax) return undefined;
   const target = Buffer.alloc(length);
   let written = 0;
-  for (let at = end; at < packed.length; ) {
+  for (let at = end; at < packed.length;) {
     const element = elementAt(packed, at);
     at = element.end;
     if (written + element.length > length) return undefined;

@@ -84,7 +84,7 @@ function sshPrint(publicKey: string): string {
 /** Splits length-prefixed fields. Undefined if the last one is truncated. */
 function fieldsIn(bytes: Buffer): string[] | undefined {
   const fields: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (at + 4 > bytes.length) return undefined;
     const end = at + 4 + bytes.readUInt32BE(at);
     if (end > bytes.length) return undefined;

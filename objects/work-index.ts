@@ -36,7 +36,7 @@ export async function* indexedContainers(
   kind: string,
   start?: ContainerName,
 ): AsyncIterable<ContainerName> {
-  for (let after = start; ; ) {
+  for (let after = start; ;) {
     const { entries, more } = await index.list(kind, after, 1_000);
     yield* entries;
     if (!more) return;

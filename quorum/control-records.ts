@@ -61,7 +61,7 @@ export class ControlRecords<S extends TSchema> {
   }
 
   async *ids(): AsyncIterable<string> {
-    for (let marker = '', more = true; more; ) {
+    for (let marker = '', more = true; more;) {
       const page = await this.tables.list({
         table,
         partition: this.kind,

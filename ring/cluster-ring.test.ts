@@ -1,5 +1,5 @@
 // @slow
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { buildRing } from './builder.ts';
 import { buildClusterRing } from './cluster-ring.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { buildRing, noSource, planMoves, Ring, type RingDevice } from './index.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isFailure } from '#common';
 import { buildRing, parseRingSpec, Ring, type RingDevice } from './index.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { planQuotas } from './quotas.ts';
 import type { RingSpec } from './spec.ts';

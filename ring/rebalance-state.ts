@@ -207,7 +207,7 @@ export class RebalanceState {
     if (total <= 0) return -1;
     let ticket = this.random.below(total);
     let child = start;
-    for (let share = this.openDemand(child, demand); ticket >= share; ) {
+    for (let share = this.openDemand(child, demand); ticket >= share;) {
       ticket -= share;
       share = this.openDemand(++child, demand);
     }

@@ -1,5 +1,5 @@
 /** Random specs and rings for the tests of this module. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { buildRing } from './builder.ts';
 import type { RingDevice } from './device.ts';
 import type { Ring } from './placement.ts';

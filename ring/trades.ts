@@ -19,7 +19,7 @@ export function tradeQuotas(input: TradeInput): void {
   for (const saving of [true, false]) {
     const buyers = leaves.filter((leaf) => trader.mayBuy(leaf, saving));
     for (const seller of leaves) {
-      for (let at = 0; at < buyers.length && trader.maySell(seller); ) {
+      for (let at = 0; at < buyers.length && trader.maySell(seller);) {
         const buyer = buyers[at] as number;
         if (trader.mayBuy(buyer, saving) && trader.fits(seller, buyer, saving)) {
           trader.trade(seller, buyer);

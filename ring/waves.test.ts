@@ -97,7 +97,7 @@ describe('waves', () => {
     const lostIn = (ring: Ring, partition: number) =>
       holders(ring, partition).filter((id) => weights[id] === undefined).length;
     const order: number[] = [];
-    for (let ring = current; ; ) {
+    for (let ring = current; ;) {
       const next = nextWave(ring, target, { partitionsMax: 1 });
       if (next === undefined) break;
       for (const partition of planMoves(ring, next).partitions) order.push(lostIn(ring, partition));
@@ -158,7 +158,7 @@ describe('waves', () => {
     let ring = current;
     for (let wave = 0; wave < 3 + random.below(3); wave++)
       ring = nextWave(ring, target, { partitionsMax: 7 }) ?? ring;
-    for (let next = nextWave(ring, current, { partitionsMax: 7 }); next !== undefined; ) {
+    for (let next = nextWave(ring, current, { partitionsMax: 7 }); next !== undefined;) {
       ring = next;
       next = nextWave(ring, current, { partitionsMax: 7 });
     }

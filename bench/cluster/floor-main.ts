@@ -25,7 +25,7 @@ let [filled, written, read] = [0, 0, 0];
 
 /** Yields each time that `batch` is full and written. It is synced at the end of a part. */
 function* store(bytes: Buffer): Generator<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const count = bytes.copy(batch, filled, at);
     [at, filled] = [at + count, (filled + count) % batchBytes];
     if (filled > 0) continue;

@@ -38,7 +38,7 @@ function mount(): void {
 
 function serve(): never {
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
-  for (let freeAtMs = 0; ; ) {
+  for (let freeAtMs = 0; ;) {
     fs.readSync(kernel, request);
     const opcode = request.readUInt32LE(4);
     if (unanswered.includes(opcode)) continue;

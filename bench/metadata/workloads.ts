@@ -85,7 +85,7 @@ async function putAndDelete(trial: Trial, bucket: string, keys: string[]): Promi
 /** Follows truncated pages until it has `count` names, since a store may return short ones. */
 async function listFirst({ client }: Trial, path: string, count: number): Promise<string[]> {
   const names: string[] = [];
-  for (let next = ''; ; ) {
+  for (let next = ''; ;) {
     const page = await client.call('GET', `${path}${next}`);
     names.push(...textsOf(page, '(?:Key|CommonPrefixes><Prefix)'));
     const [token] = textsOf(page, 'NextContinuationToken');

@@ -36,7 +36,7 @@ export async function* listingPages(
   get: (query: string) => Promise<S3Response>,
   { prefix, delimiter, startAfter }: ListingRange,
 ): AsyncIterable<ListingPage> {
-  for (let token: string | undefined; ; ) {
+  for (let token: string | undefined; ;) {
     const fields = { prefix, delimiter, 'start-after': startAfter, 'continuation-token': token };
     const query = Object.entries(fields).map(([name, value]) =>
       value ? `&${name}=${encodeURIComponent(value)}` : '',

@@ -97,7 +97,7 @@ export async function* versionPages(
   { root, send }: S3Store,
   { prefix, delimiter, startAfter }: ListingRange,
 ): AsyncIterable<{ readonly versions: Version[]; readonly folders: string[] }> {
-  for (let markers = [startAfter && root + startAfter, undefined]; ; ) {
+  for (let markers = [startAfter && root + startAfter, undefined]; ;) {
     const [key, id] = markers;
     const fields = { prefix: root + prefix, delimiter, 'key-marker': key, 'version-id-marker': id };
     const query = Object.entries(fields).map(([name, value]) =>

@@ -243,7 +243,7 @@ export class Volume {
     const sector = Buffer.alloc(sectorBytes);
     if (this.backlog.isPending) await this.backlog.stored();
     await this.pace.turn(sectorBytes);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       await this.reader.read(start, sectorBytes, sector, 0, 'all');
       await this.whenBufferFree(() => {
         // No await from here to the append. If the sector was evicted already, read it again.

@@ -99,7 +99,7 @@ export class PduReader {
 
   read(bytes: Buffer): Pdu[] {
     const pdus: Pdu[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const wanted = this.header === undefined ? headerBytes : sizeOf(this.header);
       const part = bytes.subarray(at, at + wanted - this.pendingBytes);
       at += part.length;

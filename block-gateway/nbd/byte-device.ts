@@ -132,7 +132,7 @@ export function trimRuns<T extends Run>(runs: readonly T[], skip: number, length
 
 function* partsOf(offset: number, length: number): Iterable<Part> {
   const end = offset + length;
-  for (let at = offset; at < end; ) {
+  for (let at = offset; at < end;) {
     const left = end - at;
     const whole = at % sectorBytes === 0 && left >= sectorBytes;
     const bytes = whole

@@ -50,7 +50,7 @@ describe('a gateway that is killed', () => {
 async function writeUntilKilled(gateway: ChildGateway, firstRound: number, flushed: Flushed) {
   const client = await Client.open(gateway.uri);
   const killRound = firstRound + writesBeforeKill + random.below(100);
-  for (let round = firstRound; ; ) {
+  for (let round = firstRound; ;) {
     const written: Flushed = new Map();
     for (let count = 1 + random.below(40); count > 0; count--) {
       const at = random.below(sizeBytes / blockBytes);

@@ -32,7 +32,7 @@ export class Payload {
   /** Records that `bytes` were written to `targets`. */
   advance(bytes: number): void {
     this.missingBytes -= bytes;
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const first = this.unfilled.shift();
       assert(first !== undefined, 'a payload receives no more than its length');
       if (left < first.length) this.unfilled.unshift(first.subarray(left));

@@ -35,7 +35,7 @@ export async function handOver(request: HandOver): Promise<void> {
 async function parkAll({ context, volume, connections, isRequired }: HandOver): Promise<void> {
   const { clock, settings } = context;
   const parked = Promise.all(connections.map((connection) => connection.park()));
-  for (let waitedMs = parkMsMax; !(await unlessLate(clock, parkMsMax, parked)); ) {
+  for (let waitedMs = parkMsMax; !(await unlessLate(clock, parkMsMax, parked));) {
     waitedMs += parkMsMax;
     if (!isRequired || waitedMs > Math.max(settings.closeTimeoutMs, 2 * parkMsMax))
       throw cannotMove(volume.id, 'its NBD requests did not end in time');

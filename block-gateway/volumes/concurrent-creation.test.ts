@@ -263,7 +263,7 @@ async function atAllSteps(
 ) {
   const stride = casesOf({ usual: 17, all: 1 });
   let one = 0;
-  for (let two = shift % stride; ; ) {
+  for (let two = shift % stride; ;) {
     const stalls = [new Stall(one, fails), new Stall(two)] as const;
     await race(stalls).catch((cause: unknown) => {
       throw new Error(`stalled at steps ${one} and ${two}`, { cause });

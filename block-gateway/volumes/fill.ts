@@ -30,7 +30,7 @@ export async function fillVolume(volume: Volume, source: SparseBytes): Promise<n
         },
       );
     }
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       if (typeof bytes === 'number' && filled === 0) {
         const skipped = Math.floor((length - at) / chunkBytes) * chunkBytes;
         offset += skipped;
@@ -60,7 +60,7 @@ async function writeChunk(
   length: number,
 ): Promise<void> {
   if (isZero(chunk, 0, length)) return;
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     let end = at;
     while (end < length && !isZero(chunk, end, Math.min(end + pageBytes, length))) end += pageBytes;
     const until = Math.min(end, length);

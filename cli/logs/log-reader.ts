@@ -70,7 +70,7 @@ function readAt(descriptor: number, offset: number, length: number): Buffer {
 function* linesForward(file: OpenLog): Generator<string> {
   // The file was truncated, as an operator may do to free space.
   if (fs.fstatSync(file.descriptor).size < file.offset) file.offset = 0;
-  for (let length = blockBytes; ; ) {
+  for (let length = blockBytes; ;) {
     const bytes = readAt(file.descriptor, file.offset, length);
     const end = bytes.lastIndexOf(lineFeed);
     if (end < 0 && bytes.length < length) return;

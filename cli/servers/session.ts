@@ -92,7 +92,7 @@ export class Session {
   /** Reads all pages. */
   async list<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>[]> {
     const all: Static<T>[] = [];
-    for (let marker = ''; ; ) {
+    for (let marker = ''; ;) {
       const page = await this.send('GET', path + marker);
       const entries: unknown[] = fieldOf(page, key, Type.Array(Type.Unknown()));
       all.push(...entries.map((entry) => fieldOf(entry, '', schema)));

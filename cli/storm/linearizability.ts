@@ -124,7 +124,7 @@ class Search {
   private withReads({ done: before, state, order: told }: Reached): Reached {
     let done = before;
     const order = [...told];
-    for (let isMore = true; isMore; ) {
+    for (let isMore = true; isMore;) {
       isMore = false;
       for (const { operation, bit } of this.next(done)) {
         const outcome = operation.mayVanish ? 'impossible' : operation.apply(state);

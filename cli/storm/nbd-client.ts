@@ -109,7 +109,7 @@ export class NbdClient {
 
   private async take(count: number): Promise<Buffer> {
     const pieces = [this.unread];
-    for (let length = this.unread.length; length < count; ) {
+    for (let length = this.unread.length; length < count;) {
       const { done, value } = await this.chunks.next();
       if (done) throw new Error('The NBD server closed the connection');
       pieces.push(value);

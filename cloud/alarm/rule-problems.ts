@@ -38,7 +38,7 @@ export async function* invalidStoredAlarms(
   signal: AbortSignal,
 ): AsyncIterable<SuspectDocument> {
   const alarms = core.db.selectFrom('alarm').select(['id', 'name', 'type', 'rule']).orderBy('id');
-  for (let after: string | undefined = ''; after !== undefined && !signal.aborted; ) {
+  for (let after: string | undefined = ''; after !== undefined && !signal.aborted;) {
     const rows: Pick<AlarmRow, 'id' | 'name' | 'type' | 'rule'>[] = await alarms
       .where('id', '>', after)
       .limit(pageRows)

@@ -135,7 +135,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
     projectId: string | undefined,
     period: Period,
   ): AsyncIterable<readonly UsageSpan[]> {
-    for (let after: UsageSpan | undefined; ; ) {
+    for (let after: UsageSpan | undefined; ;) {
       const spans = await this.spans({ ...period, projectId, after, limit: pageSpans });
       yield spans;
       after = spans.at(-1);

@@ -147,7 +147,7 @@ class Reader {
   /** Undefined if fewer than `count` bytes remain. */
   async take(count: number): Promise<Buffer | undefined> {
     const parts = [this.held];
-    for (let length = this.held.length; length < count; ) {
+    for (let length = this.held.length; length < count;) {
       const next = await this.chunks.next();
       if (next.done === true) return undefined;
       parts.push(next.value);

@@ -43,7 +43,7 @@ export function ensurePackages(names: readonly string[], why: string): void {
   }
   process.stderr.write(`pileus: installing packages for ${why}: ${missing.join(' ')}\n`);
   const steps = installation(missing);
-  for (let step = steps.next(); !step.done; )
+  for (let step = steps.next(); !step.done;)
     step = steps.next(outcomeOf(tryToolSync(step.value, { ...aptTool, timeoutMs: Infinity })));
 }
 
@@ -112,7 +112,7 @@ export async function ensureFeature(feature: Feature, title: string): Promise<vo
 
 async function install(names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
   const steps = installation(missingAmong(names));
-  for (let step = steps.next(); !step.done; )
+  for (let step = steps.next(); !step.done;)
     step = steps.next(outcomeOf(await tryTool(step.value, { ...aptTool, signal })));
 }
 

@@ -1,5 +1,5 @@
 /** Any code point but a surrogate. For its own unit `binary`, fast-check builds a table of all. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const surrogates = { first: 0xd800, count: 0x800 };
 

@@ -55,7 +55,7 @@ export async function* readLineFile(
   const start = await readAt(disk, path, { at: 0, bytes: fileHeaderBytes + blockHeaderBytes });
   if (start.length > 0) checkHeader(start, path);
   let header = start.subarray(fileHeaderBytes);
-  for (let at = start.length; header.length > 0; ) {
+  for (let at = start.length; header.length > 0;) {
     if (header.length < blockHeaderBytes) throw corruptLineFile(path);
     const length = header.readUInt32LE(0);
     if (length > blockBytesMax) throw corruptLineFile(path);

@@ -33,7 +33,7 @@ const inFlightMax = 8;
 
 export async function* measuredServers(core: ComputeCore): AsyncIterable<MeasuredServer> {
   const ports = await portsByServer(core);
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const rows: ServerRow[] = await core.db
       .selectFrom('compute_server')
       .selectAll()

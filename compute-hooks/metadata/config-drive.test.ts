@@ -8,7 +8,7 @@ function readDrive(image: Buffer): Map<string, string> {
   const walk = (record: number, path: string): void => {
     const start = image.readUInt32LE(record + 2) * 2048;
     const end = start + image.readUInt32LE(record + 10);
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const length = image[at] ?? 0;
       if (length === 0) {
         at = (Math.floor(at / 2048) + 1) * 2048;

@@ -56,7 +56,7 @@ export async function* decompressed(
 async function* gunzipped(packed: Readable): AsyncGenerator<Buffer> {
   const chunks: AsyncIterator<Buffer, undefined> = packed[Symbol.asyncIterator]();
   const next = async () => (await chunks.next()).value;
-  for (let rest = await next(); rest !== undefined; ) {
+  for (let rest = await next(); rest !== undefined;) {
     const start = rest.findIndex((byte) => byte !== 0);
     if (start >= 0 && rest[start] !== gzipFirstByte)
       return await skipTrailer(rest.length - start, next);
@@ -69,7 +69,7 @@ const trailerBytesMax = 64 * 1024;
 
 /** Publishers append metadata or a signature, which gzip ignores. More may be a damaged member. */
 async function skipTrailer(seenBytes: number, next: () => Promise<Buffer | undefined>) {
-  for (let bytes = seenBytes; bytes <= trailerBytesMax; ) {
+  for (let bytes = seenBytes; bytes <= trailerBytesMax;) {
     const chunk = await next();
     if (chunk === undefined) return;
     bytes += chunk.length;

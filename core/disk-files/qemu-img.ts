@@ -212,7 +212,7 @@ export async function writeFile(
         );
       // Zeros are left as holes. A write that fills the disk is short, and only the next one fails.
       if (typeof chunk !== 'number' && !isZero(chunk))
-        for (let done = 0; done < chunk.length; )
+        for (let done = 0; done < chunk.length;)
           done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
       at += lengthOfRun(chunk);
     }

@@ -48,7 +48,7 @@ export class AuditIntake {
     const startedUs = clock.nowUs();
     if (clock.monotonicMs() - this.fullPassMs > fullPassEveryMs) this.startName = '';
     if (this.startName === '') this.fullPassMs = clock.monotonicMs();
-    for (let after = this.startName; signal?.aborted !== true; ) {
+    for (let after = this.startName; signal?.aborted !== true;) {
       const page = await outbox.list(after, pageRows);
       const known = page.flatMap(({ name, text }) => {
         const records = decodeOutboxRow(text);

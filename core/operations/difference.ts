@@ -58,7 +58,7 @@ const pageRows = 500;
 export async function* inPages<Row extends { readonly id: string }>(
   page: (afterId: string, limit: number) => Promise<readonly Row[]>,
 ): AsyncIterable<Row> {
-  for (let afterId = ''; ; ) {
+  for (let afterId = ''; ;) {
     const rows = await page(afterId, pageRows);
     yield* rows;
     const last = rows.at(-1);

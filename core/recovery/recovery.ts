@@ -240,7 +240,7 @@ export class Recovery {
 
   private async repairedSince(sinceUs: number): Promise<ActionResult[]> {
     const lines: ActionResult[] = [];
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const events = await this.parts.events.list({ type: repairEvent, after, limit: pageRows });
       for (const { atUs, resource, payload } of events)
         if (atUs >= sinceUs && resource !== undefined)

@@ -51,7 +51,7 @@ async function once(
   const tables = state.db.$extendTables<UsageTables>();
   const known = tables.selectFrom('usage_kind').select('kind').where('kind', '=', what);
   if ((await known.executeTakeFirst()) !== undefined) return;
-  for (let after: string | undefined = ''; after !== undefined; )
+  for (let after: string | undefined = ''; after !== undefined;)
     after = await state.transaction(async (tx) => {
       // Read in the writing transaction, since another control plane may already be running.
       const resources = await page(tx, after ?? '');

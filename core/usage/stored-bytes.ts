@@ -102,7 +102,7 @@ async function recordedProjects({
   const fromUs = clock.latestUs();
   const query = { kind, fromUs, toUs: Number.MAX_SAFE_INTEGER, limit: pageSpans } as const;
   const projects = new Set<string>();
-  for (let after: UsageSpan | undefined; ; ) {
+  for (let after: UsageSpan | undefined; ;) {
     const spans = await listUsage(state.db, { ...query, ...(after && { after }) });
     for (const { projectId } of spans) projects.add(projectId);
     if (spans.length < pageSpans) return projects;

@@ -121,7 +121,7 @@ export class LogRows {
   }
 
   private async *pages(start: string, endMarker: string): AsyncIterable<string[]> {
-    for (let marker = start, more = true; more; ) {
+    for (let marker = start, more = true; more;) {
       const page = await this.parts.tables.list({
         table,
         partition,

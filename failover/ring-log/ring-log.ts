@@ -184,7 +184,7 @@ async function readChain(
   { from, to }: { from: string; to: string },
 ): Promise<Buffer[]> {
   const entries: Buffer[] = [];
-  for (let position = to; position !== from; ) {
+  for (let position = to; position !== from;) {
     const { previous, content } = await readEntry(rows, position);
     entries.push(content);
     position = previous;

@@ -102,7 +102,7 @@ async function onceOpen(
 }
 
 async function* partitionsOf(device: DeviceService): AsyncIterable<PartitionName> {
-  for (let after: PartitionName | undefined; ; ) {
+  for (let after: PartitionName | undefined; ;) {
     const range = {
       from: after?.hash ?? 0,
       until: 2 ** 32,
@@ -117,7 +117,7 @@ async function* partitionsOf(device: DeviceService): AsyncIterable<PartitionName
 }
 
 async function* blobsOf(device: DeviceService): AsyncIterable<BlobKey> {
-  for (let after: BlobKey | undefined; ; ) {
+  for (let after: BlobKey | undefined; ;) {
     const blobs = await device.listBlobs({ limit: pageMax, ...(after && { after }) });
     yield* blobs;
     after = blobs.at(-1);

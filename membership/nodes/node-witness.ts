@@ -32,7 +32,7 @@ export async function witnessNode(
   client: Pick<RpcClient, 'call'>,
   guard: Pick<RollbackGuard, 'examine'>,
 ): Promise<never> {
-  for (let testimony = {}; ; ) {
+  for (let testimony = {}; ;) {
     const statement = await client.call('witness', testimony);
     if (!Value.Check(NodeStatement, statement)) {
       const message = `Node ${name} sent invalid positions. Check that all nodes run compatible releases`;

@@ -74,7 +74,7 @@ export async function* containerPages(
   context: ObjectContext,
   account: string,
 ): AsyncIterable<readonly Container[]> {
-  for (let marker = '', more = true; more; ) {
+  for (let marker = '', more = true; more;) {
     const page = await listAccount(context, account, { marker, limit: pageMax });
     yield page.containers;
     marker = page.containers.at(-1)?.name ?? marker;
@@ -87,7 +87,7 @@ export async function* containerNames(
   account: string,
   after = '',
 ): AsyncIterable<ContainerName> {
-  for (let marker = after, more = true; more; ) {
+  for (let marker = after, more = true; more;) {
     const page = await accounts.listContainers(account, { marker, limit: pageMax });
     for (const { name } of page.entries) if (name !== undefined) yield { account, name };
     marker = page.entries.at(-1)?.name ?? marker;

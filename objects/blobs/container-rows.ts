@@ -60,7 +60,7 @@ export class ContainerRows implements MovingRows {
   private async readRange(id: string, table: string, after: string | undefined): Promise<Range> {
     const pages: (readonly ReferringRow[])[] = [];
     let through: string | undefined;
-    for (let next = 0; ; ) {
+    for (let next = 0; ;) {
       const sets = (await this.setsOf(id)).filter(({ generation }) => generation >= next);
       if (sets.length === 0) return { rows: pages.flat(), through };
       for (const set of sets) {

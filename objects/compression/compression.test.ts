@@ -102,7 +102,7 @@ function drawOffset(random: Random, max: number): number {
 /** Runs of text, zeroes and noise. */
 function drawBody(random: Random): Buffer {
   const body = Buffer.alloc(1 + drawOffset(random, 600_000));
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const [length, kind] = [1 + random.below(200_000), random.below(4)];
     const run = noise(length, `${random.below(1e9)}`);
     if (kind >= 2) body.write(run.toString('hex', 0, length / 2), at);
@@ -114,7 +114,7 @@ function drawBody(random: Random): Buffer {
 
 function drawSource(random: Random, bytes: Buffer) {
   async function* chunks(): AsyncGenerator<Buffer> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const chunk = Buffer.from(bytes.subarray(at, at + 1 + drawOffset(random, 150_000)));
       at += chunk.length;
       yield chunk;

@@ -17,7 +17,7 @@ export class FramePacker {
     for (const chunk of chunks) {
       this.length += chunk.length;
       this.payloadBytes += chunk.length;
-      for (let at = 0; at < chunk.length; ) at += this.addFrom(chunk, at);
+      for (let at = 0; at < chunk.length;) at += this.addFrom(chunk, at);
     }
   }
 

@@ -19,7 +19,7 @@ export class PieceReader {
       return this.piece.subarray(this.at - length, this.at);
     }
     const joined = Buffer.allocUnsafe(length);
-    for (let filled = 0; ; ) {
+    for (let filled = 0; ;) {
       const copied = this.piece.copy(joined, filled, this.at);
       this.at += copied;
       filled += copied;

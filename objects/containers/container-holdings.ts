@@ -106,7 +106,7 @@ async function countParts({ tables, settings }: ObjectContext, id: string) {
     sum.bytes += bytes;
   };
   const request = { table: uploadTable, partition: id, limit: uploadsPageMax };
-  for (let marker = '', more = true; more; ) {
+  for (let marker = '', more = true; more;) {
     const page = await tables.list({ ...request, marker });
     const rows = page.entries.flatMap(({ row }) => row ?? []);
     await inParallel(rows.map(decodeUpload), settings.usageInFlightMax, add);

@@ -82,7 +82,7 @@ async function* uploadsIn(
 ): AsyncGenerator<UploadRef[]> {
   const isWithin = ({ name }: UploadRef) =>
     through === undefined || Buffer.compare(Buffer.from(name), Buffer.from(through)) <= 0;
-  for (let markers = { nameMarker: after, uploadIdMarker: '' }; ; ) {
+  for (let markers = { nameMarker: after, uploadIdMarker: '' }; ;) {
     const page = await uploads.list(container, { prefix, ...markers, limit: uploadsPageMax });
     const refs = page.entries.flatMap((one) =>
       one.prefix === undefined ? { container, name: one.name, uploadId: one.uploadId } : [],
@@ -98,7 +98,7 @@ async function* uploadsIn(
 async function findBytes(uploads: Parts['uploads'], upload: UploadRef) {
   let bytes = 0;
   try {
-    for (let marker = 0, more = true; more; ) {
+    for (let marker = 0, more = true; more;) {
       const page = await uploads.listParts(upload, { marker, limit: uploadsPageMax });
       for (const { size } of page.entries) bytes += size;
       marker = page.entries.at(-1)?.number ?? marker;

@@ -76,7 +76,7 @@ export async function namesWithDeletions(
   const requested = new Set(keys);
   const endMarker = afterPrefix(keys.at(-1) ?? '');
   const range = { prefix, ...(delimiter && { delimiter }), ...(endMarker && { endMarker }) };
-  for (let from = keys[0]; from !== undefined; ) {
+  for (let from = keys[0]; from !== undefined;) {
     const page = await context.tables.list({
       ...rowsOf(container),
       ...range,

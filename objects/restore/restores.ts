@@ -129,7 +129,7 @@ export class Restores {
 
   /** Also deletes the tasks that ended long ago. */
   private async *running(skipped: Skipped): AsyncIterable<BucketTask> {
-    for (let after = '', more = true; more; ) {
+    for (let after = '', more = true; more;) {
       const page = await this.records.list(partition, { after, limit: 100 });
       for (const { name: key, text } of page.entries)
         try {

@@ -12,7 +12,7 @@ export async function deleteRows(
   options: { readonly signal?: AbortSignal; readonly isDue?: (row: StoredRow) => boolean } = {},
 ): Promise<void> {
   const { signal, isDue = () => true } = options;
-  for (let range: { readonly marker?: string } = {}; ; ) {
+  for (let range: { readonly marker?: string } = {}; ;) {
     signal?.throwIfAborted();
     const page = await tables.list({ ...scope, ...range, limit: pageRows });
     const rows = page.entries.flatMap(({ row }) => row ?? []);

@@ -16,7 +16,7 @@ export async function* listAll(
   emptyThrough?: string,
 ): AsyncIterable<StoredRow> {
   let marker: string | undefined;
-  for (let skippedMax = 1; ; ) {
+  for (let skippedMax = 1; ;) {
     const from = marker === undefined ? {} : { marker };
     const page = await tables.list({ ...request, ...from, limit: pageRows, skippedMax });
     for (const { row } of page.entries) {

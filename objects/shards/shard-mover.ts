@@ -131,7 +131,7 @@ export class ShardMover {
     for (const left of map.left)
       if (!(await this.isEmpty(id, left)))
         for (const table of [objectTable, versionTable])
-          for (let after: string | undefined = ''; after !== undefined; ) {
+          for (let after: string | undefined = ''; after !== undefined;) {
             signal.throwIfAborted();
             const way = wayOf(table, id, left, map.now);
             const page = { ...way, after, deletedSinceUs: Infinity };

@@ -104,7 +104,7 @@ export class BucketContents {
   ): AsyncGenerator<ItemPage, void> {
     for (const table of walkedTables.slice(walkedTables.indexOf(after?.table ?? objectTable))) {
       let marker = table === after?.table ? after.sort : undefined;
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         const range = { table, partition: bucket.id, ...(marker !== undefined && { marker }) };
         const page = await this.tables.list({ ...range, limit, skippedMax: 16 * limit });
         const rows = page.entries.flatMap(({ row }) => row ?? []);

@@ -40,7 +40,7 @@ test('a page of delete markers reads only the tombstones of its own heads', asyn
   read.rows = 0;
   const listAll = async (request: ListVersions) => {
     const names: string[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await containers.listVersions(container, {
         ...request,
         nameMarker: names.at(-1) ?? '',

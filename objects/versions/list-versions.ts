@@ -196,7 +196,7 @@ async function* rowsOf(
       },
     });
   let skippedMax = Math.min(request.limit, windowMax);
-  for (let { heads: headsFrom, table: from } = start; ; ) {
+  for (let { heads: headsFrom, table: from } = start; ;) {
     const heads = await list(objectTable, headsFrom, { skippedMax });
     if (heads.stoppedAfter !== undefined) skippedMax = Math.min(4 * skippedMax, skippedHeadsMax);
     const end = windowEnd(heads);

@@ -230,7 +230,7 @@ test.each(histories.map((history) => ({ history })))(
 test("a failed deletion's marker is permanently present or absent after a second deletion fails", async () => {
   const fail = () => Promise.reject(broken);
   const wrong: string[] = [];
-  for (let one = 0, two = 0; ; ) {
+  for (let one = 0, two = 0; ;) {
     const world = await World.after(['enabled', 'put', 'put']);
     if (!(await world.interrupt(2, one, fail))) break;
     const isMet = await world.interrupt('delete', two, fail);
@@ -250,7 +250,7 @@ test.each<{ history: readonly Change[]; next: Change }>([
 ])('a failed deletion stays without effect when $next fails too, after $history', async (given) => {
   const fail = () => Promise.reject(broken);
   const wrong: string[] = [];
-  for (let one = 0, two = 0; ; ) {
+  for (let one = 0, two = 0; ;) {
     const world = await World.after(given.history);
     if (!(await world.interrupt('delete', one, fail))) break;
     const isUndone = !(await world.listed()).includes('marker');
@@ -287,7 +287,7 @@ test.each(['touch', 'writeLate'] as const)(
 
 test('a version whose deletion was repeated is not copied back by a slow writer', async () => {
   const wrong: string[] = [];
-  for (let one = 0, two = 0; ; ) {
+  for (let one = 0, two = 0; ;) {
     const world = await World.after(['enabled', 'put', 'put']);
     if (!(await world.interrupt(2, one, () => Promise.reject(broken)))) break;
     await world.wait(9);
@@ -314,7 +314,7 @@ test.each<{ history: readonly Change[] }>([
     const wrong: string[] = [];
     for (const first of ['delete', ...versions] as const)
       for (const second of versions)
-        for (let call = 0, later = 1; ; ) {
+        for (let call = 0, later = 1; ;) {
           const world = await World.after(given.history);
           const between = async () => void (await world.change(second, ''));
           const isMet = await world.interrupt(first, call, between, later);

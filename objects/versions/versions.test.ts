@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger, systemClock } from '#common';
 import type { Container, VersionListEntry } from '../containers/container-service.ts';

@@ -4,7 +4,7 @@ import { Window } from './window.ts';
 /** The window after 10 s in which it is always full, and its work ends in bursts. */
 function settled(msPerCost: number, idleMs: number): number {
   const window = new Window();
-  for (let nowMs = 0; nowMs < 10_000; ) {
+  for (let nowMs = 0; nowMs < 10_000;) {
     const turnMs = window.cost * msPerCost;
     nowMs += turnMs + idleMs;
     window.wasFull = true;

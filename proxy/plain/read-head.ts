@@ -44,7 +44,7 @@ export function readPlainHead(bytes: Buffer, bytesMax: number): PlainHead | unde
   if (line === '') return undefined;
   const headers: IncomingHttpHeaders = {};
   const rawHeaders: string[] = [];
-  for (let at = line.length; at < text.length; ) {
+  for (let at = line.length; at < text.length;) {
     const next = text.indexOf('\n', at) + 1;
     const colon = text.indexOf(':', at);
     if (colon < 0 || colon > next || text.charCodeAt(next - 2) !== carriageReturn) return undefined;

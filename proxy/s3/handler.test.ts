@@ -1,5 +1,5 @@
 // @slow
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { renderedError } from './reply/render-error.ts';

@@ -54,7 +54,7 @@ async function* ofBucketsOf(scan: Scan, signal: AbortSignal): AsyncGenerator<Sus
     account,
     objects: { accounts, containers },
   } = scan;
-  for (let marker: string | undefined = ''; marker !== undefined; ) {
+  for (let marker: string | undefined = ''; marker !== undefined;) {
     signal.throwIfAborted();
     const page = await accounts.listContainers(account, { limit: 1_000, marker });
     for (const { name } of page.entries) {

@@ -59,7 +59,7 @@ export function countNotes({ records }: Records, set: string): Promise<number> {
 }
 
 export async function* allNotes(objects: Records, set: string): AsyncIterable<Note> {
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { entries, more } = await listNotes(objects, set, { after, limit: 1_000 });
     yield* entries;
     if (!more) return;

@@ -1,6 +1,6 @@
 /** The parts of the dialect that need no server. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { codePoint } from '#common/testing/code-points';
 import { withCode } from '#common/testing/failures';

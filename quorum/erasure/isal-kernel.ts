@@ -41,7 +41,7 @@ export function findIsalKernel(file = 'libisal.so.2'): SumFragments | undefined 
       known.set(factors, tables);
     }
     const unread = inputs.map((pieces) => pieces.filter((piece) => piece.length > 0).reverse());
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const next = unread.map((pieces) => pieces.pop() ?? zeroes);
       const bytes = Math.min(length - at, ...next.map((piece) => piece.length));
       encode(

@@ -100,7 +100,7 @@ class PieceReader {
   copyTo(target: Buffer, at: number, bytes: number): void {
     const end = at + ((bytes + 15) & ~15);
     let to = at;
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const piece = this.pieces[this.piece];
       if (piece === undefined) break;
       const taken = piece.copy(target, to, this.offset, this.offset + left);

@@ -42,7 +42,7 @@ export function runsWithin(
   const base = segment * runBytes(code, segmentBytes);
   const runs: Run[] = [];
   const end = offset + length - begin;
-  for (let at = offset - begin; at < end; ) {
+  for (let at = offset - begin; at < end;) {
     const index = Math.floor(at / bytes);
     const within = at - index * bytes;
     const take = Math.min(bytes - within, end - at);

@@ -54,7 +54,7 @@ export class ChunkSplitter {
   /** Returns fewer bytes at the end. */
   take(bytes: number): Buffer[] {
     const taken: Buffer[] = [];
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const chunk = this.chunks[this.chunk];
       if (chunk === undefined) break;
       const piece = chunk.subarray(this.offset, this.offset + left);

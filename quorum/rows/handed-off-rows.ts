@@ -74,7 +74,7 @@ export async function checkPartition(core: Core, key: ScanRequest, scan: ScanPag
 
 async function checkRows(core: Core, replica: Replica, range: ScanRequest, scan: ScanPages) {
   let visible = new Map<string, Row>();
-  for (let from: string | undefined = ''; from !== undefined; ) {
+  for (let from: string | undefined = ''; from !== undefined;) {
     const request: ScanRequest = { ...range, from, inclusive: true };
     const held = await replica.call('scan', 0, (device) => device.scanRows(request));
     for (const { sort, version, deleted } of held.rows)

@@ -74,7 +74,7 @@ export class Totals {
     let rows = 0;
     let bytes = 0;
     let position: Pick<ScanRequest, 'from' | 'inclusive'> = {};
-    for (let read = 0; read < rowsMax; ) {
+    for (let read = 0; read < rowsMax;) {
       const page = await this.scan({ ...request, ...position });
       for (const row of page.rows) {
         if (row.deleted) continue;

@@ -85,7 +85,7 @@ export class RowLease<T extends Leased> {
   /** Repeats `renew` until it returns false. Throws once it has failed for `failingMsMax`. */
   async keep(renewals: Renewals, renew: () => Promise<boolean>): Promise<void> {
     const { clock } = this;
-    for (let renewedMs = clock.monotonicMs(); ; ) {
+    for (let renewedMs = clock.monotonicMs(); ;) {
       await clock.sleep(renewals.everyMs, renewals.signal);
       try {
         if (!(await renew())) return;

@@ -15,7 +15,7 @@ export async function prepareSlices(
   { from, until }: { readonly from: number; readonly until: number },
 ): Promise<boolean> {
   const prepare = async (device: DeviceService) => {
-    for (let [slice, attempts] = [from, 0]; slice < until; )
+    for (let [slice, attempts] = [from, 0]; slice < until;)
       try {
         const length = Math.min(atOnceMax, until - slice);
         await Promise.all(Array.from({ length }, (_, at) => touch(device, slice + at)));

@@ -44,7 +44,7 @@ export class BlockImage {
     let piece: Buffer | undefined;
     let filled = 0;
     for (const chunk of chunks)
-      for (let from = 0; from < chunk.length; ) {
+      for (let from = 0; from < chunk.length;) {
         if (piece === undefined || filled === piece.length) {
           piece = this.addPiece(Math.min(left, copyBytesMax));
           if (piece === undefined) return false;

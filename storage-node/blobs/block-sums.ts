@@ -57,7 +57,7 @@ export class BlockSums {
 
   private add(chunk: Buffer): void {
     this.length += chunk.length;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const take = Math.min(blockBytes - this.filled, chunk.length - at);
       this.open = crc32c(chunk.subarray(at, at + take), this.open);
       this.filled += take;

@@ -99,7 +99,7 @@ function isSummed(bytes: Buffer, turned: number): boolean {
 }
 
 function checkRecords(bytes: Buffer, path: string): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const left = manifestBlockBytes - (at % manifestBlockBytes);
     if (left < recordHeadBytes) {
       at += left;

@@ -31,7 +31,7 @@ export function handlesIn(block: Buffer): readonly BlockHandle[] | undefined {
   if (plain === undefined || plain.length < 4) return undefined;
   const end = plain.length - 4 * (plain.readUInt32LE(plain.length - 4) + 1);
   const handles: BlockHandle[] = [];
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     // An entry: shared key length, unshared key length, value length, key bytes, value.
     const own = varintAt(plain, varintAt(plain, at).end);
     const value = varintAt(plain, own.end);

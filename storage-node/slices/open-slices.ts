@@ -196,7 +196,7 @@ class Slices implements SliceKeeper {
     // With the first store's feed ID, readers take in the new store without a gap.
     const feedId = this.first.feedId();
     if (feedId !== '' && !isRefilling) await stores.startFeed(store, feedId);
-    for (let where = {}; ; ) {
+    for (let where = {}; ;) {
       const page = await this.first.survey({ what: 'fences', limit: fencesPage, ...where });
       await stores.raiseFences(store, page.fences);
       if (page.next === undefined) return;

@@ -92,7 +92,7 @@ export class Fences {
   async loadBounds(): Promise<Map<string, number>> {
     const bounds = new Map<string, FenceState>();
     const range = { afterFrom: true, until: fenceKey(firstFenceScope), limit: boundsPage };
-    for (let from: string | undefined = fenceKey(''); from !== undefined; ) {
+    for (let from: string | undefined = fenceKey(''); from !== undefined;) {
       const { entries }: IndexPage = await this.index.scan({ ...range, from });
       for (const [name, text] of entries) bounds.set(name.slice(1), stateOf(text));
       from = entries.at(-1)?.[0];

@@ -46,7 +46,7 @@ const scripts: readonly (readonly [number, number])[] = [
 function textOf(random: Random, bytes: number): string {
   const [first, last] = scripts[random.below(scripts.length)] ?? [0x20, 0x7e];
   let text = '';
-  for (let left = bytes; left > 0; ) {
+  for (let left = bytes; left > 0;) {
     const isPlain = random.below(12) === 0;
     const point = isPlain ? 0x61 : first + random.below(last - first + 1);
     const character = String.fromCodePoint(point);

@@ -15,7 +15,7 @@ const scale = (...args: string[]) =>
 
 /** The command runs two clouds, 20 ports apart. */
 async function twoPortBases(): Promise<number> {
-  for (let first = await freePortBase(); ; ) {
+  for (let first = await freePortBase(); ;) {
     const second = await freePortBase();
     if (second === first + 20) return first;
     first = second;

@@ -44,7 +44,7 @@ interface Listed {
 async function listed(kind: 'volumes' | 'snapshots' | 'attachments'): Promise<Listed[]> {
   const path = kind === 'attachments' ? '/attachments' : `/${kind}/detail`;
   const all: Listed[] = [];
-  for (let page: Listed[] = []; ; ) {
+  for (let page: Listed[] = []; ;) {
     const marker = page.at(-1)?.id;
     page = (
       await api.ok('GET', `${path}?limit=1000${marker === undefined ? '' : `&marker=${marker}`}`)

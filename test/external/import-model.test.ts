@@ -58,7 +58,7 @@ interface Listing {
 /** All pages, or undefined if one failed. */
 async function list(s3: S3Client, bucket: string, listing: Listing) {
   const found: string[] = [];
-  for (let more = {}; ; ) {
+  for (let more = {}; ;) {
     const query = Object.entries({ 'list-type': '2', ...listing, ...more })
       .flatMap(([name, value]) => (value ? `${name}=${uriEncode(value, false)}` : []))
       .join('&');

@@ -142,7 +142,7 @@ async function workload(source: Store, bucket: string) {
   };
   const checkListing = async () => {
     const listed: unknown[] = [];
-    for (let query: string | undefined = ''; query !== undefined; ) {
+    for (let query: string | undefined = ''; query !== undefined;) {
       const page: S3ClientResponse = await s3(
         'GET',
         `/${bucket}?list-type=2&prefix=load%2F&max-keys=17${query}`,

@@ -38,7 +38,7 @@ test.each(seeds)('no project changes or enters the traffic of another (seed %i)'
     const intruder = new Intruder(bob, victims, seededRandom(seed));
     await intruder.settle();
     let admitted = 0;
-    for (const moves = intruder.shuffledMoves(); moves.length > 0; ) {
+    for (const moves = intruder.shuffledMoves(); moves.length > 0;) {
       for (const move of moves.splice(0, movesPerRound)) await intruder.play(move);
       const story = `after these moves:\n${intruder.history.join('\n')}\n`;
       await site.traced(async (tracer) => {

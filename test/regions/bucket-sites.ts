@@ -48,7 +48,7 @@ export class Site {
   /** ETags by key. */
   async list(bucket: string): Promise<Map<string, string>> {
     const listed = new Map<string, string>();
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
+    for (let marker: string | undefined = ''; marker !== undefined;) {
       const page = await this.ok('GET', `/${bucket}?marker=${marker}`);
       const [keys, etags] = [texts(page, 'Key'), texts(page, 'ETag')];
       for (const [at, key] of keys.entries())

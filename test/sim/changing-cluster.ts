@@ -151,7 +151,7 @@ export class ChangingCluster {
 
   /** Stores coded blobs until the third is refused. */
   async fill(): Promise<void> {
-    for (let refused = 0; refused < 3; )
+    for (let refused = 0; refused < 3;)
       try {
         this.ids.push((await this.cluster.blobs.put([this.data], { code })).id);
       } catch (error) {

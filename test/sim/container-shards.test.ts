@@ -130,7 +130,7 @@ class Play {
     const container = await front.containers.open(place.account, place.name);
     const reading = this.book.beginListing();
     const seen: string[] = [];
-    for (let marker: string | undefined; ; ) {
+    for (let marker: string | undefined; ;) {
       const after = marker === undefined ? {} : { marker };
       const page = await front.containers.list(container, { ...request, ...after });
       seen.push(...page.entries.map((entry) => entry.prefix ?? entry.name));

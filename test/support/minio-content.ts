@@ -199,7 +199,7 @@ interface Listed {
 /** A line for each version: its bytes, ETag, time, metadata, tags and locks. */
 export async function describeVersions(server: MinioServer, bucket: string): Promise<string[]> {
   const lines: string[] = [];
-  for (let markers = '', more = true; more; ) {
+  for (let markers = '', more = true; more;) {
     const { body } = await server.must(
       'GET',
       `/${bucket}?versions&encoding-type=url&max-keys=500${markers}`,

@@ -182,7 +182,7 @@ function partsOf(chunks: readonly Buffer[], bytesMax: number): Part[] {
   const parts: Part[] = [];
   let last: Part | undefined;
   for (const chunk of chunks)
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (last === undefined || last.length === bytesMax) {
         last = { pieces: [], length: 0 };
         parts.push(last);

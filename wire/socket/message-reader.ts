@@ -62,7 +62,7 @@ export class MessageReader {
 
   /** Copies bytes from another buffer. After a bad-message failure the reader is unusable. */
   push(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length && !this.stopped; ) {
+    for (let at = 0; at < bytes.length && !this.stopped;) {
       if (this.message === undefined) {
         at += this.readHead(bytes, at);
         continue;

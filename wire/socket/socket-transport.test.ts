@@ -76,7 +76,7 @@ const hello = (protocol: number) => (to: Encoder) =>
 /** The server's last message, which gives its reason for closing. */
 function reasonOf({ bytes }: Heard): string {
   let said = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes.readUInt32BE(at);
     readFrames(bytes.subarray(at + 4, at + 4 + length), ({ id, kind, content }) => {
       if (id === 0 && kind === frameKind.failed) said = readFailed(content).message;

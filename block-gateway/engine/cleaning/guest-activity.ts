@@ -74,7 +74,7 @@ export class GuestActivity {
     this.scan.lastMs = nowMs;
     this.scan.bytes += length;
     const rangeBytes = this.context.settings.segmentBytes;
-    for (let at = offset; at < offset + length; ) {
+    for (let at = offset; at < offset + length;) {
       const range = Math.floor(at / rangeBytes);
       const end = Math.min(offset + length, (range + 1) * rangeBytes);
       this.addScan(range, (end - at) / rangeBytes);

@@ -162,7 +162,7 @@ export class Mover {
     const { state, writer } = this.options;
     // No await from here to the append, so the map cannot change in between.
     for (const part of livePartsOf(state, copy))
-      for (let done = 0; done < part.sectors; ) {
+      for (let done = 0; done < part.sectors;) {
         const sectorsMax = Math.min(sectorsPerBlock, part.sectors - done);
         const { birth, sectors } = table.at(part.offset + done, sectorsMax);
         const [offset, length] = [(part.start + done) * sectorBytes, sectors * sectorBytes];

@@ -104,7 +104,7 @@ export function batchesOf(pieces: readonly Piece[], bytesMax: number): Piece[][]
   const batches: Piece[][] = [];
   let room = 0;
   for (const { start, sectors, segment, offset } of pieces)
-    for (let done = 0; done < sectors; ) {
+    for (let done = 0; done < sectors;) {
       if (room === 0) batches.push([]);
       room ||= bytesMax / sectorBytes;
       const count = Math.min(room, sectors - done);

@@ -54,7 +54,7 @@ export class Lease {
   async confirm(): Promise<void> {
     const { clock, retryMs } = this.options;
     const backoff = { firstMs: firstRetryMs, maxMs: Math.min(retryMsMax, retryMs) };
-    for (let retries = 0; !this.holds(); ) {
+    for (let retries = 0; !this.holds();) {
       try {
         await (this.pause ?? this.renew());
       } catch (error) {

@@ -219,7 +219,7 @@ export function segmentBlobsOf(
 }
 
 function* sectionsOf(payload: Buffer, part: number) {
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     if (at + sectionBytes > payload.length) throw corruptFormat('checkpoint-section', { part, at });
     const kind = payload.readUInt32LE(at);
     const count = payload.readUInt32LE(at + 4);

@@ -24,7 +24,7 @@ export function differenceOf(
   const runs: { bytes: number; differs: boolean }[] = [];
   const a: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
   const b: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
-  for (let at = offset; at < offset + length; ) {
+  for (let at = offset; at < offset + length;) {
     now.map.locate(at / sectorBytes, a);
     then.map.locate(at / sectorBytes, b);
     const sectors = Math.min(a.sectors, b.sectors);

@@ -11,7 +11,7 @@ const extent = (): ExtentLookup => ({ slot: -1, offset: 0, sectors: 0 });
 
 function check(map: ExtentMap, plain: readonly (Plain | undefined)[], base: number): void {
   const at = extent();
-  for (let sector = 0; sector < plain.length; ) {
+  for (let sector = 0; sector < plain.length;) {
     map.locate(base + sector, at);
     const until = Math.min(sector + at.sectors, plain.length);
     if (at.sectors <= 0) expect.fail(`the extent at sector ${sector} is empty`);

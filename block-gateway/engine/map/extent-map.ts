@@ -113,7 +113,7 @@ export class ExtentMap {
     sectors: number,
     visit: (index: number, from: number, count: number, done: number) => void,
   ): void {
-    for (let done = 0; done < sectors; ) {
+    for (let done = 0; done < sectors;) {
       const index = Math.floor((start + done) / regionSectors);
       const from = start + done - index * regionSectors;
       const count = Math.min(sectors - done, regionSectors - from);

@@ -145,7 +145,7 @@ function refOf(owner: string): RowRef {
 
 /** Merges consecutive blocks into one read. */
 function* runsOf(blocks: readonly number[]): Iterable<{ first: number; count: number }> {
-  for (let at = 0; at < blocks.length; ) {
+  for (let at = 0; at < blocks.length;) {
     const block = blocks[at] ?? 0;
     let count = 1;
     while (count < pieceBlocks && blocks[at + count] === block + count) count++;

@@ -108,7 +108,7 @@ export class Reader {
   private gather(offset: number, length: number, into: Gathering): boolean {
     const { extent, state } = this;
     const end = (offset + length) / sectorBytes;
-    for (let sector = offset / sectorBytes; sector < end; ) {
+    for (let sector = offset / sectorBytes; sector < end;) {
       state.map.locate(sector, extent);
       const sectors = Math.min(extent.sectors, end - sector);
       const bytes = sectors * sectorBytes;
@@ -140,7 +140,7 @@ export class Reader {
         });
       return true;
     }
-    for (let done = 0; done < bytes; ) {
+    for (let done = 0; done < bytes;) {
       const block = Math.floor((start + done) / cacheBlockBytes);
       const from = (start + done) % cacheBlockBytes;
       const length = Math.min(cacheBlockBytes - from, bytes - done);

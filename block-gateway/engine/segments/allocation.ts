@@ -15,7 +15,7 @@ export function allocationOf(
   const { offset, length, runsMax } = range;
   const runs: { bytes: number; hole: boolean }[] = [];
   const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
-  for (let at = offset; at < offset + length; ) {
+  for (let at = offset; at < offset + length;) {
     map.locate(at / sectorBytes, extent);
     const bytes = Math.min(extent.sectors * sectorBytes, offset + length - at);
     const hole = extent.slot < 0;

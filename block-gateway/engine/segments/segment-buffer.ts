@@ -22,7 +22,7 @@ export function capacityOf({ length }: Buffer): number {
 /** Views of the data [from, until), one for each cache block. */
 export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
   const views: Buffer[] = [];
-  for (let offset = from; offset < until; ) {
+  for (let offset = from; offset < until;) {
     const count = Math.min(restOfBlock(offset), until - offset);
     const position = positionOf(offset);
     views.push(memory.subarray(position, position + count));
@@ -32,7 +32,7 @@ export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
 }
 
 export function copyToBlocks(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const count = Math.min(restOfBlock(offset + done), length - done);
     buffer.copy(memory, positionOf(offset + done), at + done, at + done + count);
     done += count;
@@ -45,7 +45,7 @@ export function copyFromBlocks(
   { buffer, at, length }: Span,
 ): number {
   let copiedBytes = 0;
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const count = Math.min(restOfBlock(offset + done), length - done);
     const position = positionOf(offset + done);
     copiedBytes += memory.copy(buffer, at + done, position, position + count);

@@ -41,7 +41,7 @@ const comparedBytesMax = 1024 * 1024;
 export async function* changedRanges(parts: ChangedParts): AsyncIterable<ChangedRange> {
   const { now, before } = parts;
   const comparison = new Comparison(parts);
-  for (let at = 0; at < now.sizeBytes; ) {
+  for (let at = 0; at < now.sizeBytes;) {
     const range = { offset: at, length: Math.min(windowBytes, now.sizeBytes - at), runsMax };
     if (before === undefined) {
       for (const { bytes, hole } of now.allocation(range.offset, range.length, runsMax)) {
@@ -75,7 +75,7 @@ class Comparison {
     const [now, before] = [this.parts.now.state, earlier.state];
     const a: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     const b: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
-    for (let at = offset; at < offset + length; ) {
+    for (let at = offset; at < offset + length;) {
       now.map.locate(at / sectorBytes, a);
       before.map.locate(at / sectorBytes, b);
       const most = (offset + length - at) / sectorBytes;

@@ -56,7 +56,7 @@ function planWindow(
   { offset, end }: { readonly offset: number; readonly end: number },
 ): { readonly allocated: number[]; readonly end: number } {
   const allocated: number[] = [];
-  for (let at = offset; at < Math.min(end, point.sizeBytes); ) {
+  for (let at = offset; at < Math.min(end, point.sizeBytes);) {
     if (allocated.length === windowChunksMax) return { allocated, end: at };
     const restBytes = point.sizeBytes - at;
     if (point.isHole(at, Math.min(chunkBytes, restBytes))) {

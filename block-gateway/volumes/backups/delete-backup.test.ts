@@ -25,7 +25,7 @@ async function interleave(
   ).finally(() => {
     isDone = true;
   });
-  for (let turn = 0; !isDone; ) {
+  for (let turn = 0; !isDone;) {
     await new Promise(setImmediate);
     if (waiting[turn]?.length === 0 || random.below(7) === 0) turn = random.below(actors.length);
     waiting[turn]?.shift()?.();

@@ -131,7 +131,7 @@ async function* inBatches(
   let freeBytes = batchBytesMax;
   for await (const { hole, ...range } of ranges) {
     const end = range.offset + range.length;
-    for (let offset = Math.max(range.offset, fromOffset); offset < end; ) {
+    for (let offset = Math.max(range.offset, fromOffset); offset < end;) {
       const length = hole ? end - offset : Math.min(end - offset, freeBytes);
       batch.push({ offset, length, hole });
       offset += length;

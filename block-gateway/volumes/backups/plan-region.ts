@@ -24,7 +24,7 @@ export async function* inRegions(
   let region = 0;
   let changes: Change[] = [];
   for await (const { offset, length, hole } of ranges)
-    for (let at = offset; at < offset + length; ) {
+    for (let at = offset; at < offset + length;) {
       if (Math.floor(at / regionBytes) !== region) {
         if (changes.length > 0) yield [region, changes];
         [region, changes] = [Math.floor(at / regionBytes), []];
@@ -42,7 +42,7 @@ export async function* inRegions(
 export function allocationIn(volume: ReadOnlyVolume, region: number): Span[] {
   const spans: Span[] = [];
   const end = Math.min(volume.sizeBytes, (region + 1) * regionBytes);
-  for (let at = region * regionBytes; at < end; )
+  for (let at = region * regionBytes; at < end;)
     for (const { bytes, hole } of volume.allocation(at, end - at, runsMax)) {
       if (!hole)
         spans.push({ start: (at % regionBytes) / sectorBytes, sectors: bytes / sectorBytes });
@@ -76,7 +76,7 @@ export function inPacks(spans: readonly Span[]): Omit<Extent, 'pack'>[][] {
   const packs: Omit<Extent, 'pack'>[][] = [];
   let at = 0;
   for (const span of spans)
-    for (let start = span.start, end = start + span.sectors; start < end; ) {
+    for (let start = span.start, end = start + span.sectors; start < end;) {
       if (at === 0) packs.push([]);
       const sectors = Math.min(end - start, packSectors - at, pieceSectorsMax);
       packs.at(-1)?.push({ start, sectors, at });

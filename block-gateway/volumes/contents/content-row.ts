@@ -48,7 +48,7 @@ export async function findCurrentHead(
   volumeId: string,
 ): Promise<VolumeHead | undefined> {
   if (!isVolumeId(volumeId)) return undefined;
-  for (let content = await currentContent(tables, volumeId); ; ) {
+  for (let content = await currentContent(tables, volumeId); ;) {
     const head = await findHead(tables, content);
     if (head !== undefined && volumeIdOf(head) !== volumeId) return undefined;
     if (head?.state === 'ready') return head;

@@ -44,7 +44,7 @@ async function contents(place: string | undefined, options: Options, command: Co
     return;
   }
   const all: BackedUpObject[] = [];
-  for (let page: ObjectsRequest | undefined = { name, prefix, versions }; page !== undefined; ) {
+  for (let page: ObjectsRequest | undefined = { name, prefix, versions }; page !== undefined;) {
     const { objects, next } = await reader.objects(page);
     if (json) for (const one of objects) all.push(one);
     else if (objects.length > 0) print(objects.map((one) => lineOf(one, options)).join('\n'));

@@ -96,7 +96,7 @@ async function readPreview(input: Input, request: object): Promise<Preview> {
   const unrestorable = { count: 0, examples: [] as Preview['unrestorable']['examples'][number][] };
   const line = progressLine();
   try {
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await call(folderOf(input), 'bucket-restore-plan', { ...request, after });
       for (const action of ['undelete', 'revert', 'delete'] as const) {
         const room = Math.max(0, 5 - counts[action]);

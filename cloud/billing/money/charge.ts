@@ -196,7 +196,7 @@ function sectionsOf(books: readonly PriceBook[], { fromUs, toUs }: Period): Sect
   const inOrder = books.toSorted((a, b) => a.validFromUs - b.validFromUs);
   const sections: Section[] = [];
   // Usage before the first price book is free.
-  for (let at = Math.max(fromUs, inOrder[0]?.validFromUs ?? toUs); at < toUs; ) {
+  for (let at = Math.max(fromUs, inOrder[0]?.validFromUs ?? toUs); at < toUs;) {
     const book = inOrder.findLast(({ validFromUs }) => validFromUs <= at);
     const nextBook = inOrder.find(({ validFromUs }) => validFromUs > at)?.validFromUs ?? toUs;
     const nextMonth = monthStartUs(at, 1);

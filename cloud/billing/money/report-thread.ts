@@ -38,7 +38,7 @@ export async function priceUsage(
   { budget, host }: TaskContext<UsageSource>,
 ): Promise<readonly PlainCharge[]> {
   const bill = new Bill(books, period, budget);
-  for (let after: UsageSpan | undefined, more = period.fromUs < period.toUs; more; ) {
+  for (let after: UsageSpan | undefined, more = period.fromUs < period.toUs; more;) {
     const limit = Math.min(pageSpans, Math.floor(budget.valuesLeft / spanCost) + 1);
     const spans = await host.spans(limit, after);
     budget.charge(spans.length * spanCost);

@@ -138,7 +138,7 @@ export async function pull(core: ImageCore, uri: string, given: AbortSignal): Pr
   const output = child.stdout.pipe(new PassThrough());
   async function* body(): AsyncGenerator<Buffer> {
     const chunks: AsyncIterator<Buffer> = output[Symbol.asyncIterator]();
-    for (let next = chunks.next(); ; ) {
+    for (let next = chunks.next(); ;) {
       // skopeo is silent while it downloads a layer. Empty chunks let the reader renew its lease.
       const result = await unlessLate(core.clock, core.settings.transferLeaseMs / 4, next);
       if (result?.done) break;

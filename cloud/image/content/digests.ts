@@ -81,7 +81,7 @@ class Digest {
 
   /** The caller may reuse `bytes` when this resolves. */
   async update(bytes: Buffer): Promise<void> {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       this.filling ??= await this.buffer();
       const length = Math.min(bytes.length - done, bufferBytes - this.filled);
       this.filling.set(bytes.subarray(done, done + length), this.filled);

@@ -97,7 +97,7 @@ function splitOperator(text: string): { operator: string; value: string } {
 export function splitQuoted(text: string): string[] {
   const values: string[] = [];
   const pattern = /(?:"((?:[^"\\]|\\.)*)"|([^",]*))(,|$)/y;
-  for (let at = 0; at <= text.length; ) {
+  for (let at = 0; at <= text.length;) {
     pattern.lastIndex = at;
     const match = pattern.exec(text);
     if (match === null)

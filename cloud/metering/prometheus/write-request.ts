@@ -105,7 +105,7 @@ const fixedBytes: Readonly<Record<number, number>> = { 1: 8, 5: 4 };
 
 function fieldsIn(bytes: Buffer, budget: Budget): readonly Field[] {
   const fields: Field[] = [];
-  for (const reader = protobuf().Reader.create(bytes); reader.pos < reader.len; ) {
+  for (const reader = protobuf().Reader.create(bytes); reader.pos < reader.len;) {
     budget.charge(fieldCost, fieldBytes);
     fields.push(readField(reader, bytes));
   }

@@ -115,7 +115,7 @@ export class MeasureReader {
     // A day's number alone sorts before its parts.
     const [low, high] = [nameOf(first, 0).slice(0, 6), nameOf(last + 1, 0)];
     const endMarker = reverse ? low : high;
-    for (let marker = reverse ? high : low; ; ) {
+    for (let marker = reverse ? high : low; ;) {
       this.budget.charge(costs.partRead);
       const { sorts, more } = await this.source.listParts(group, { marker, endMarker, reverse });
       this.budget.charge((sorts.length * costs.partRead) / 10);

@@ -17,7 +17,7 @@ export async function expire(tables: Rows, group: string, retention: Retention):
   let daysLeft = Math.ceil((await retention.keepUs(group)) / dayUs) + 1;
   const today = dayOf(retention.nowUs());
   if (daysLeft > today) return;
-  for (let marker = nameOf(today, lastPart); daysLeft > 0; ) {
+  for (let marker = nameOf(today, lastPart); daysLeft > 0;) {
     const { entries, more } = await tables.list({
       table,
       partition: group,

@@ -87,7 +87,7 @@ export class ByteReader {
 
   /** Also works for signed integers. */
   skipWholes(count: number): void {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const byte = this.bytes[this.at++];
       if (byte === undefined) throw damaged('truncated varint');
       if (byte < 128) left--;

@@ -111,7 +111,7 @@ function thisPrefix(pool: SubnetPool, taken: readonly Cidr[], text: string): Cid
 function firstFit(pool: SubnetPool, taken: readonly Cidr[], length: number): Cidr | undefined {
   for (const prefix of pool.prefixes.map(cidrOf)) {
     const size = 1n << BigInt(bitsOf(pool.ip_version) - length);
-    for (let at = prefix.first; at + size - 1n <= prefix.last; ) {
+    for (let at = prefix.first; at + size - 1n <= prefix.last;) {
       const candidate = cidrAt(pool.ip_version, at, length);
       const other = taken.find((one) => overlaps(one, candidate));
       if (other === undefined) return candidate;

@@ -45,6 +45,6 @@ test.each([undefined, '172.24.5.1/24'])(
   'an external address that changes from %s during setup is applied by the next check',
   async (before) => {
     await host.ensure();
-    for (let reads = 0; await changeAfter(reads, before, `172.25.${reads}.1/24`); ) reads++;
+    for (let reads = 0; await changeAfter(reads, before, `172.25.${reads}.1/24`);) reads++;
   },
 );

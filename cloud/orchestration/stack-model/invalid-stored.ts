@@ -12,7 +12,7 @@ const pageMax = 50;
 
 export const invalidStoredStacks = (core: StackCore): SuspectDocumentSource =>
   async function* (signal): AsyncGenerator<SuspectDocument> {
-    for (let after = ''; !signal.aborted; ) {
+    for (let after = ''; !signal.aborted;) {
       const rows = await core.db
         .selectFrom('stack')
         .selectAll()

@@ -4,7 +4,7 @@
  */
 // @slow
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from '../testing/cloud.ts';

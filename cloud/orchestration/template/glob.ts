@@ -13,7 +13,7 @@ export function fitsGlob(pattern: string, name: string): boolean {
   // Only the last `*` backtracks, so the time is at most the product of the lengths.
   let star: { part: number; at: number } | undefined;
   let part = 0;
-  for (let at = 0; at < characters.length; ) {
+  for (let at = 0; at < characters.length;) {
     spend((parts[part]?.length ?? 0) / 2);
     if (parts[part] === '*') star = { part: ++part, at };
     else if (fitsOne(parts[part], characters[at] ?? '')) [part, at] = [part + 1, at + 1];

@@ -1,7 +1,7 @@
 /** Template parsing: YAML, error locations, parameters, conditions and environments. */
 
 import { Script } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '#common';
 import { knownPropertiesOf } from '../resource-runtime/properties.ts';

@@ -113,7 +113,7 @@ async function secure(plain: Peer, line: string, net: Net): Promise<Peer> {
 async function ask(peer: Peer, code: number, ...pieces: readonly Buffer[]): Promise<Buffer[]> {
   const data = Buffer.concat(pieces);
   peer.send(optionMagic, words(code, data.length), data);
-  for (const replies: Buffer[] = []; ; ) {
+  for (const replies: Buffer[] = []; ;) {
     const header = await peer.take(20);
     const [type, length] = [header.readUInt32BE(12), header.readUInt32BE(16)];
     if (length > optionBytesMax) throw broken('its reply is malformed');

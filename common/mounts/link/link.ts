@@ -89,7 +89,7 @@ export class Link {
 
   /** Follows `open`. Resolves when the link is closed, or has failed. */
   async run(): Promise<void> {
-    for (let denials = 0; !hasFailed(this.status); ) {
+    for (let denials = 0; !hasFailed(this.status);) {
       if (this.connection !== undefined) await this.serve(this.connection);
       await this.parts.clock.sleep(this.status.condition === 'unreachable' ? pauseMs : returnMs);
       if (this.isClosed) return;

@@ -11,7 +11,7 @@ export async function isUnwritten(source: ExportAddress, dialing: Dialing): Prom
   const connection = await openExport(source, dialing, { hasBlockStatus: true });
   const { peer, sizeBytes } = connection;
   try {
-    for (let offset = 0; offset < sizeBytes; ) {
+    for (let offset = 0; offset < sizeBytes;) {
       const deadline = dialing.clock.after(answerMs, () => peer.cut('it does not answer'));
       const length = Math.min(askedBytesMax, sizeBytes - offset);
       const holeBytes = await holeAt(peer, offset, length).finally(() => deadline.cancel());

@@ -74,7 +74,7 @@ function isAllowed(
 function areBelowOne({ providers }: ProviderSnapshot, all: readonly Provider[]): boolean {
   const above = all.map((provider) => {
     const line = new Set<string>();
-    for (let one: Provider | undefined = provider; one !== undefined; ) {
+    for (let one: Provider | undefined = provider; one !== undefined;) {
       line.add(one.id);
       one = providers.get(one.parentId ?? '');
     }

@@ -46,7 +46,7 @@ export class OvaChecker implements Checker {
   }
 
   feed(chunk: Buffer): void {
-    for (let from = 0; from < chunk.length; ) {
+    for (let from = 0; from < chunk.length;) {
       if (this.ended) {
         this.at += chunk.length - from;
         return;

@@ -35,7 +35,7 @@ export function parseHeader(header: Buffer, overrides: Overrides): TarHeader {
 export function overridesOf(type: string, data: Buffer): Overrides | undefined {
   if (type === 'L') return { name: textOf(data) };
   const records = new Map<string, string>();
-  for (let at = 0; at < data.length; ) {
+  for (let at = 0; at < data.length;) {
     const [start, length, key] =
       /^(\d+) ([^=]+)=/.exec(data.toString('latin1', at, at + 512)) ?? [];
     const end = at + Number(length);
@@ -58,7 +58,7 @@ export function overridesOf(type: string, data: Buffer): Overrides | undefined {
 /** Never fails, because the file may be any other archive. */
 export function findFirstMember(head: Buffer): string | undefined {
   let overrides: Overrides = {};
-  for (let at = 0; head.toString('latin1', at + 257, at + 262) === 'ustar'; ) {
+  for (let at = 0; head.toString('latin1', at + 257, at + 262) === 'ustar';) {
     const header = head.subarray(at, at + tarBlock);
     if (!isExtension(typeOf(header))) return nameOf(header, overrides);
     const bytes = Math.abs(Number.parseInt(textOf(header.subarray(124, 136)), 8));

@@ -84,7 +84,7 @@ export async function readEntries(
 ): Promise<FactEntry[]> {
   const key = fileKey(sealingKey, header);
   const records: FactEntry[][] = [];
-  for (let offset = from; offset < header.end; ) {
+  for (let offset = from; offset < header.end;) {
     const prefix = await readExactly(file, offset, prefixBytes);
     const length = prefix.readUInt32BE(0);
     const next = offset + prefixBytes + length;

@@ -92,7 +92,7 @@ export async function expandImplied(
   withDomainRoles = false,
 ): Promise<RoleRef[]> {
   const held = new Set(roleIds);
-  for (let level = [...held]; level.length > 0; ) {
+  for (let level = [...held]; level.length > 0;) {
     const implications = await facts.find('implied_role', level);
     level = implications.map((row) => row.implied_role_id).filter((id) => !held.has(id));
     for (const id of level) held.add(id);

@@ -17,7 +17,7 @@ export async function checkUsage(
     line(resourceId, projectId, facts),
   );
   const present: string[] = [];
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const resources = await page(state.db, after);
     present.push(...resources.map(({ id, projectId, facts }) => line(id, projectId, facts)));
     after = resources.at(-1)?.id;

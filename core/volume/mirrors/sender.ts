@@ -204,7 +204,7 @@ export class Sender {
     if (compareWith === undefined)
       yield* link.engine.changes(row.id, { snapshot: pin, since, fromOffset });
     else
-      for (let offset = fromOffset; offset < endOfVolume; ) {
+      for (let offset = fromOffset; offset < endOfVolume;) {
         const window = { ownPin: pin, peerPin: compareWith, offset };
         const { end, chunks } = await compareWindow(link, row, window);
         // A transfer can resume only at the start of a window.

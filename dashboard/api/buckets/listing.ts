@@ -97,7 +97,7 @@ export async function* expandFolders(
 ): AsyncGenerator<readonly ObjectEntry[]> {
   yield* inBatches(entries.filter(({ isFolder }) => !isFolder));
   for (const { key: prefix } of entries.filter(({ isFolder }) => isFolder))
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
+    for (let marker: string | undefined = ''; marker !== undefined;) {
       const batch = await listObjects(bucket, { prefix, marker, limit: String(listingMax) });
       yield batch;
       marker = batch[listingMax - 1]?.key;

@@ -39,7 +39,7 @@ export async function* previewRestore(bucket: string, scope: RestoreScope) {
   const counts = { undelete: 0, revert: 0, delete: 0 };
   const examples: RestorePreview['examples'][number][] = [];
   let [examined, count] = [0, 0];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const { preview }: { preview: RestorePreview } = await call(pathOf(bucket, 'restore/preview'), {
       method: 'POST',
       body: { ...scope, after },
@@ -92,7 +92,7 @@ const sizeOf = (one: FolderUsage) => one.bytes + one.version_bytes + (one.upload
 /** Yields the largest folders so far after each page. */
 export async function* measureFolders(bucket: string, prefix: string) {
   let kept = new Map<string, FolderUsage>();
-  for (let markers: object | null = {}; markers !== null; ) {
+  for (let markers: object | null = {}; markers !== null;) {
     const query = new URLSearchParams({ prefix, ...markers });
     const page: FolderPage = await call(pathOf(bucket, `folders?${query}`), { mayBeRefused: true });
     for (const one of page.folders) {

@@ -24,7 +24,7 @@ interface NodePage {
 
 export const bareMetalNodes = new Collection<BareMetalNode>(async () => {
   const all: BareMetalNode[] = [];
-  for (let query: string | undefined = ''; query !== undefined; ) {
+  for (let query: string | undefined = ''; query !== undefined;) {
     const { nodes, next }: NodePage = await call<NodePage>(`${root}/nodes/detail${query}`);
     all.push(...nodes.map((node) => ({ ...node, id: node.uuid, name: node.name || node.uuid })));
     query = next && new URL(next).search;

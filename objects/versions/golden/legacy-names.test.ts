@@ -63,7 +63,7 @@ async function open({ rows }: Name, versioning = 'enabled') {
     );
   const list = async (limit = 100) => {
     const lines: Line[] = [];
-    for (let after = {}, more = true; more; ) {
+    for (let after = {}, more = true; more;) {
       const page = await containers.listVersions(container, { limit, ...after });
       for (const entry of page.entries) {
         if (entry.prefix !== undefined) continue;

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { deriveSigningKey } from '../sigv4/signing-key.ts';

@@ -118,7 +118,7 @@ async function listFiles(
   prefix: string,
 ): Promise<DataFile[]> {
   const files: DataFile[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const marker = files.at(-1)?.key ?? '';
     const page = await objects.containers.list(target, { prefix, marker, limit: pageMax });
     for (const entry of page.entries)

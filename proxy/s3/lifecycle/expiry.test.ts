@@ -89,7 +89,7 @@ async function bucketOf(
   };
   /** Returns the versions, newest first and with the initial of their class, and the requests. */
   const run = async (phase: typeof expireObjects, rules: readonly LifecycleRule[]) => {
-    for (let marker: readonly string[] | undefined = []; marker !== undefined; )
+    for (let marker: readonly string[] | undefined = []; marker !== undefined;)
       marker = await phase(context, { container, rules, marker });
     const { entries } = await containers.listVersions(container, { limit: 99 });
     const left = entries.flatMap((one) =>

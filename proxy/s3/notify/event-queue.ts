@@ -97,7 +97,7 @@ export class EventQueue {
   /** Lists the rows of an adopted queue. Intents come first, while their objects are unchanged. */
   async load(): Promise<void> {
     const found: { slot: number; startedUs: number; isIntent: boolean }[] = [];
-    for (let after: { after?: string } | undefined = {}; after !== undefined; ) {
+    for (let after: { after?: string } | undefined = {}; after !== undefined;) {
       const page = await this.parts.records.list(this.keyOf(0), { ...after, limit: pageRows });
       for (const { name, text } of page.entries) {
         const { startedUs, intent } = decodeRecord<QueueEntry>(text);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { parseAuthorization, parsePresigned } from './credential.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { codePoint } from '#common/testing/code-points';
 import { S3Failure } from '../reply/s3-failure.ts';

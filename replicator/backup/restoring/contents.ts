@@ -32,7 +32,7 @@ export async function* bucketsOf(
   onDamage: OnDamage,
   first = objectPrefix,
 ): AsyncGenerator<ListedBucket, void> {
-  for (let from: string | undefined = first; from !== undefined; ) {
+  for (let from: string | undefined = first; from !== undefined;) {
     const { value } = await index.scan(objectPrefix, from, onDamage).next();
     if (!value) return;
     const [key, { bucket: record }] = value;

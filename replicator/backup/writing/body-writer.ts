@@ -65,7 +65,7 @@ export class BodyWriter {
     };
     for await (const piece of stream) {
       waiting.push(piece);
-      for (length += piece.length; length >= chunkBytes; ) await writeChunk();
+      for (length += piece.length; length >= chunkBytes;) await writeChunk();
     }
     if (length > 0) await writeChunk();
     return body;

@@ -118,7 +118,7 @@ export async function* versionItems(
 ): AsyncGenerator<Item & VersionItem, void> {
   const { prefix = '' } = start;
   let { name, order } = start;
-  for (let [more, count] = [true, 0]; more; ) {
+  for (let [more, count] = [true, 0]; more;) {
     const request = { prefix, nameMarker: name, versionMarker: order, limit: pageRows };
     const page = await listVersionRows(context, container, request);
     for (const { row, isTop: isLatest } of page.entries) {

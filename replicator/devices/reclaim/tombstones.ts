@@ -194,7 +194,7 @@ async function agreedRows(held: HeldPartition, group: Group): Promise<Group> {
 /** Reads at least the group's rows: in one scan if dense, and skipping the gaps if sparse. */
 async function readRows(peer: DeviceClient, { name, rows }: Group): Promise<Row[]> {
   const found: Row[] = [];
-  for (let remaining = rows; remaining[0] !== undefined; ) {
+  for (let remaining = rows; remaining[0] !== undefined;) {
     const limit = Math.min(pageRows, 2 * remaining.length);
     const { table, partition, hash } = name;
     const scan = { table, partition, hash, from: remaining[0].sort, inclusive: true, limit };

@@ -86,7 +86,7 @@ async function importing(versioning: 'off' | 'enabled', options: ImportOptions =
       ),
     list: async (range: Partial<ListObjects> = {}) => {
       const keys: string[] = [];
-      for (let more = true; more; ) {
+      for (let more = true; more;) {
         const marker = keys.at(-1);
         const page = await containers.list(await open(), {
           ...range,
@@ -100,7 +100,7 @@ async function importing(versioning: 'off' | 'enabled', options: ImportOptions =
     },
     versions: async (by: 'position' | 'versionId') => {
       const lines: string[] = [];
-      for (let more = true, from = {}; more; ) {
+      for (let more = true, from = {}; more;) {
         const page = await containers.listVersions(await open(), { ...from, limit: 2 });
         for (const entry of page.entries.filter((one) => one.prefix === undefined)) {
           lines.push(`${entry.name} ${entry.versionId} ${entry.isLatest}`);

@@ -93,7 +93,7 @@ async function* onlyLocal(
 ): AsyncIterable<string[]> {
   const listed = new Set(keys.map(({ name }) => name));
   const end = keys.at(-1)?.name;
-  for (let nameMarker = progress.cursor; ; ) {
+  for (let nameMarker = progress.cursor; ;) {
     const page = await listVersions(active.context, active.container, {
       nameMarker,
       limit: 2 * batchMax,

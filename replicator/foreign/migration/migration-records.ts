@@ -83,7 +83,7 @@ export class MigrationRecords {
   async items({ id }: Migration): Promise<Item[]> {
     const items: Item[] = [];
     const of = { kind: 'migration-item', owner: id };
-    for (let [after, more] = ['', true]; more; ) {
+    for (let [after, more] = ['', true]; more;) {
       const page = await this.records.list(of, { ...(after && { after }), limit: 1_000 });
       for (const { text } of page.entries) items.push(Value.Parse(Item, JSON.parse(text)));
       [after, more] = [page.entries.at(-1)?.name ?? after, page.more];

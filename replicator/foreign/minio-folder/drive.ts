@@ -228,7 +228,7 @@ export class Drive {
         ? inline?.subarray(position, position + length)
         : await readAt(file, position, length);
     try {
-      for (let at = from; at < to; ) {
+      for (let at = from; at < to;) {
         const block = Math.floor(at / blockBytes);
         const length = Math.min(to, (block + 1) * blockBytes) - at;
         const position = at + (block + 1) * hashBytes;

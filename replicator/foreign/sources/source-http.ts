@@ -161,7 +161,7 @@ export class SourceHttp {
     offset: number,
     end: number,
   ): AsyncIterable<Buffer> {
-    for (let at = offset; at < end; ) {
+    for (let at = offset; at < end;) {
       const from = at;
       let reason: unknown = 'the response has the wrong length';
       try {

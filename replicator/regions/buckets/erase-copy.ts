@@ -75,7 +75,7 @@ export async function erase({ site, signal }: Upkeep, container: Container): Pro
   await recordEnd(context, { uid, tag: self, policy });
   await waitForStaleWriters(site, container);
   for (const table of [versionTable, objectTable])
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
+    for (let marker: string | undefined = ''; marker !== undefined;) {
       signal.throwIfAborted();
       if (!(await isHeldElsewhere(site, container))) return await keepRest(site, container);
       const request = { table, partition: container.id, marker, limit: pageRows };

@@ -22,7 +22,7 @@ export class Bandwidth {
   }
 
   async write(bytes: Buffer, send: (piece: Buffer) => Promise<void>): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const limit = this.bytesPerSecond();
       const share = Math.ceil((limit ?? Number.POSITIVE_INFINITY) / piecesPerSecond);
       const pieceBytes = Math.min(pieceBytesMax, Math.max(pieceBytesMin, share));

@@ -104,7 +104,7 @@ async function protect(
   if (isFirst) await untilConnected(parts, names).then(() => regions.announce());
   let found = await Promise.all(names.map((region) => visit(region, isFirst)));
   const endMs = clock.monotonicMs() + callMs;
-  for (let attempts = 1; ; ) {
+  for (let attempts = 1; ;) {
     if (found.every(({ state }) => state === 'protected'))
       return { state: 'protected', regions: found };
     const isBusy = found.some(({ state }) => state === 'restoring' || state === 'unstarted');
@@ -187,7 +187,7 @@ async function progressOf({
   const stateOf = ({ restoring, error }: UnderReplicatedLine) =>
     restoring ? 'restoring' : error === null ? 'unstarted' : 'blocked';
   for (const kind of protectedKinds)
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page = await kinds()?.[kind].list(after, pageRows);
       const lines: UnderReplicatedLine[] = page?.resources.map((one) => lineOf(kind, one)) ?? [];
       totals[kind] = page?.total ?? 0;

@@ -107,7 +107,7 @@ export async function verifiedStore() {
     },
     verify: async (request: VerifyRequest = {}, by = verifier) => {
       const findings: Finding[] = [];
-      for (let after: VerifyRequest['after']; ; ) {
+      for (let after: VerifyRequest['after']; ;) {
         const page = await by.verify({ ...request, after }, () => {});
         findings.push(...page.findings);
         after = page.next;

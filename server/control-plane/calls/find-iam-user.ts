@@ -33,7 +33,7 @@ export async function findIamUser(
   };
   if (scope !== undefined) await search(await operator.get('project', scope));
   else
-    for (let page: readonly Named[] = []; ; ) {
+    for (let page: readonly Named[] = []; ;) {
       page = await operator.listProjects({ after: page.at(-1), limit: projectsPageMax });
       await inParallel(page, readsInFlightMax, search);
       if (page.length < projectsPageMax) break;

@@ -117,7 +117,7 @@ class PieceSource {
   }
 
   async *take(bytes: number): AsyncGenerator<Buffer> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const chunk = await this.next();
       if (chunk === undefined) return;
       // Pass the chunk itself if possible: a view cannot be returned to the buffer pool.

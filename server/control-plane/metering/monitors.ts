@@ -88,7 +88,7 @@ async function* openSpans(
 ): AsyncIterable<UsageSpan> {
   const nowUs = clock.nowUs();
   const query = { kind, fromUs: nowUs, toUs: Number.MAX_SAFE_INTEGER, limit: pageSpans };
-  for (let after: UsageSpan | undefined; ; ) {
+  for (let after: UsageSpan | undefined; ;) {
     const spans = await listUsage(state.db, {
       ...query,
       ...(after === undefined ? {} : { after }),
@@ -223,7 +223,7 @@ async function* stored({ identity, objects, traffic }: MonitorParts): AsyncItera
   for (const projectId of await identity.projectIds()) {
     const total = { containers: 0, objects: 0, bytes: 0 };
     const containers = counted.get(accountOf(projectId));
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
+    for (let marker: string | undefined = ''; marker !== undefined;) {
       const request = { marker, limit: pageContainers, usage: true };
       const { entries, more } = await objects.accounts.listContainers(
         accountOf(projectId),

@@ -197,7 +197,7 @@ async function* imageData(
   const container = await unlessMissing(
     objects.containers.open(accountOf(service), imageContainer),
   );
-  for (let marker = '', more = true; more && container !== undefined; ) {
+  for (let marker = '', more = true; more && container !== undefined;) {
     const page = await objects.containers.list(container, { limit: 1_000, marker });
     for (const { name } of page.entries) {
       marker = name ?? marker;

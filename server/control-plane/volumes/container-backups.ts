@@ -15,7 +15,7 @@ export function containerBackups(
   const get = async (name: string) => objects.objects.get({ container: await open(), name });
   async function* pages(prefix: string) {
     const container = await unlessMissing(open());
-    for (let marker = '', more = true; container !== undefined && more; ) {
+    for (let marker = '', more = true; container !== undefined && more;) {
       const page = await objects.containers.list(container, {
         prefix,
         delimiter: '/',

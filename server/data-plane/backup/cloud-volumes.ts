@@ -176,7 +176,7 @@ class GatewayVolumes implements CloudVolumes {
   }
 
   private async *indexOf(project: string, afterId: string) {
-    for (let marker: string | undefined = afterId; marker !== undefined; ) {
+    for (let marker: string | undefined = afterId; marker !== undefined;) {
       const page: IndexPage = await this.parts.gateway.volumes.list(project, {
         ...(marker && { marker }),
         limit: 16,

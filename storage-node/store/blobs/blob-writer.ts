@@ -230,7 +230,7 @@ export class StreamedBlob implements BlobWriter {
 /** Removes the last bytes from the chunks. Returns a copy, as the chunks go back to their owner. */
 function takeEnd(chunks: Buffer[], bytes: number): Buffer {
   const end = Buffer.allocUnsafe(bytes);
-  for (let left = bytes; left > 0; ) {
+  for (let left = bytes; left > 0;) {
     const last = chunks.pop();
     if (last === undefined) throw new RangeError('The chunks are too short');
     const leftBytes = Math.max(0, last.length - left);

@@ -68,7 +68,7 @@ export class DatabaseGuest {
   async commitsMore(count: number): Promise<void> {
     const target = this.committed + count;
     let last = this.signOfLife;
-    for (let sinceMs = performance.now(); this.committed < target; ) {
+    for (let sinceMs = performance.now(); this.committed < target;) {
       await sleep(20);
       if (this.signOfLife !== last) sinceMs = performance.now();
       last = this.signOfLife;

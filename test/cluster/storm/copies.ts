@@ -102,7 +102,7 @@ function note(
 }
 
 async function readRows(device: DeviceService, id: number, records: Records): Promise<void> {
-  for (let after: ScannedPartition | undefined, more = true; more; ) {
+  for (let after: ScannedPartition | undefined, more = true; more;) {
     const { partitions } = await device.survey({
       what: 'partitions',
       from: 0,
@@ -123,7 +123,7 @@ async function readPartition(
   records: Records,
 ): Promise<void> {
   const of = { table, partition, hash };
-  for (let after: string | undefined, more = true; more; ) {
+  for (let after: string | undefined, more = true; more;) {
     const { versions } = await device.survey({
       what: 'versions',
       of,
@@ -158,7 +158,7 @@ async function orBad<T>(read: () => Promise<T>): Promise<T | 'bad'> {
 }
 
 async function readBlobs(device: DeviceService, id: number, records: Records): Promise<void> {
-  for (let after: { id: string; hash: number } | undefined, more = true; more; ) {
+  for (let after: { id: string; hash: number } | undefined, more = true; more;) {
     const blobs = await device.listBlobs({
       limit: deviceScanEntriesMax,
       ...(after === undefined ? {} : { after }),

@@ -38,7 +38,7 @@ export class VersionedObjects {
       if (status !== 200) throw new Error(`${call.path}: ${status}`);
     }
     // The other API nodes see the change a little later.
-    for (let informed = 0; informed < this.client.frontCount; ) {
+    for (let informed = 0; informed < this.client.frontCount;) {
       const put = { method: 'PUT', path: `${bucket}/first`, body: 'first' };
       const { headers } = await this.client.request('s3', 'prepare', put);
       informed = headers['x-amz-version-id'] === undefined ? 0 : informed + 1;

@@ -19,7 +19,7 @@ export class Borrowers {
 
   async run(forMs: number): Promise<void> {
     const { time, random } = this.client.parts;
-    for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
+    for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs;) {
       await time.sleep(random.unit() * restMsMax);
       await this.lend();
       if (this.kept.size > borrowersMax) await this.remove();

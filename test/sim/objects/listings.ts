@@ -7,7 +7,7 @@ export async function listAll(
   limit: number,
 ): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
-  for (let marker = ''; ; ) {
+  for (let marker = ''; ;) {
     const page = await containers.list(container, { limit, ...(marker ? { marker } : {}) });
     for (const { name } of page.entries)
       if (name !== undefined) {

@@ -22,7 +22,7 @@ export class ShortLivedContainers {
 
   async run(forMs: number): Promise<void> {
     const { time, random } = this.client.parts;
-    for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
+    for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs;) {
       await time.sleep(random.unit() * restMsMax);
       const box = `brief-${this.count++}`;
       await this.client.attempt(({ containers }) => containers.create({ account, name: box }));

@@ -50,7 +50,7 @@ export async function checkFullDisks({ world, remedies, random }: Scene, users: 
   for (const [drive, bytes] of foreignBytes) drive.foreignBytes = bytes;
   const [most, before] = [pick(random, [500_000, 900_000, 2_000_000]), archive.objects.length];
   const put = () => archive.put(client, Math.round(between(random, most / 3, most)), 'archive');
-  for (let refusals = 0; refusals < 5 && archive.objects.length < before + 400; )
+  for (let refusals = 0; refusals < 5 && archive.objects.length < before + 400;)
     if (!isOk(await put())) await world.time.sleep(++refusals * 100);
   const fail = (what: string) => world.report('full disk', what);
   const filling = archive.objects.slice(before).filter(({ state }) => state === 'stored');

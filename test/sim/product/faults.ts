@@ -216,7 +216,7 @@ export async function injectFaults(
     // The forecast must be made, and a machine must join, before other faults interfere.
     await change;
   }
-  for (const kinds = enabled(passing); kinds.length > 0; ) {
+  for (const kinds = enabled(passing); kinds.length > 0;) {
     await time.sleep(2 * everyMs * random.unit());
     if (world.nowMs > endMs) break;
     const kind = pick(random, kinds);

@@ -40,7 +40,7 @@ async function unsettled(world: RegionsWorld, sinceUs: number): Promise<string |
 export async function settle(world: RegionsWorld, remedy?: () => Promise<void>): Promise<void> {
   const untilMs = world.nowMs + settleMsMax;
   const remedyMs = world.nowMs + operatorMs;
-  for (let round = 0, sinceUs = world.time.nowUs(); round < 2; ) {
+  for (let round = 0, sinceUs = world.time.nowUs(); round < 2;) {
     await world.time.sleep(2_500);
     const why = await unsettled(world, sinceUs);
     if (why === undefined) [round, sinceUs] = [round + 1, world.time.nowUs()];

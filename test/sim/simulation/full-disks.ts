@@ -57,7 +57,7 @@ export async function whileFull<T>(
 
 /** A full device compacts its log for a write, so it is full only once that frees nothing. */
 async function useDeadSpace(machine: Machine): Promise<void> {
-  for (let hasRoom = true; hasRoom && machine.store !== undefined; ) {
+  for (let hasRoom = true; hasRoom && machine.store !== undefined;) {
     await machine.fill(reserveBytes - slackBytesMax);
     await machine.store.status();
     const key = { id: '0'.repeat(32), hash: 0 };
@@ -82,7 +82,7 @@ export async function blobsOn(machines: readonly Machine[]): Promise<BlobInfo[]>
   const blobs: BlobInfo[] = [];
   const limit = 1000;
   for (const { store } of machines)
-    for (let page = await store?.listBlobs({ limit }); page !== undefined; ) {
+    for (let page = await store?.listBlobs({ limit }); page !== undefined;) {
       blobs.push(...page);
       const after = page.length < limit ? undefined : page.at(-1);
       page = after && (await store?.listBlobs({ limit, after }));

@@ -134,7 +134,7 @@ export class Machine {
     void Promise.allSettled([work]).then(([settled]) => {
       result = settled;
     });
-    for (let [quiet, realWaits] = [0, 0]; ; ) {
+    for (let [quiet, realWaits] = [0, 0]; ;) {
       const { activity } = faults;
       await nextTurn();
       const [lost] = this.stores.losses;

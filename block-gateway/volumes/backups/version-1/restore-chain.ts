@@ -91,7 +91,7 @@ class Restoring {
 
   private async write(start: number, sectors: number, data: Buffer, from: number): Promise<void> {
     const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
-    for (let done = 0; done < sectors; ) {
+    for (let done = 0; done < sectors;) {
       this.covered.locate(start + done, extent);
       const count = Math.min(extent.sectors, sectors - done);
       if (extent.slot < 0) {

@@ -1,5 +1,5 @@
 /** Rolling updates obey the batch size, and keep enough members in service. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type BatchState, orderByAge, orderByIndex, planBatches } from './batches.ts';
 

@@ -7,7 +7,7 @@ const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as 
 /** Whether such volumes, and no others of the project, have this type. */
 export async function hasOnlyRestorable(resource: Resource, typeId: string): Promise<boolean> {
   const isUsed = async (query: string): Promise<boolean> => {
-    for (let marker = ''; ; ) {
+    for (let marker = ''; ;) {
       const answer = await resource.request({
         ...volumes,
         path: `/volumes/detail?${query}${marker}`,

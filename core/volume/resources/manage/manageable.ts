@@ -36,7 +36,7 @@ const gib = 2 ** 30;
 /** All of the engine's volumes in the caller's project. */
 export async function manageableVolumes(core: VolumeCore, request: Request): Promise<Manageable[]> {
   const listed: EngineVolumeEntry[] = [];
-  for (let marker: string | undefined; listed.length < scannedMax; ) {
+  for (let marker: string | undefined; listed.length < scannedMax;) {
     const page = await core.engine.list(projectOf(request), marker === undefined ? {} : { marker });
     listed.push(...page.entries);
     marker = page.next;

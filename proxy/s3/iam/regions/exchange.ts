@@ -52,14 +52,14 @@ export async function exchange(parts: ExchangeParts, account: string): Promise<E
   let answer = await parts.peer(true).merge(account, root, []);
   let differences = 0;
   const differing = () => differingSlots(own, answer.digests ?? own);
-  for (let slots: readonly string[] = differing(); slots.length > 0; ) {
+  for (let slots: readonly string[] = differing(); slots.length > 0;) {
     const { length, ...batch } = batchOf(registers, slots);
     answer = await parts.peer(length <= urgentLengthMax).merge(account, root, batch.registers);
     differences += answer.merged;
     slots = batch.rest;
   }
   let isComplete = isSettled && answer.isSettled;
-  for (let slots: readonly string[] = differing(); slots.length > 0; ) {
+  for (let slots: readonly string[] = differing(); slots.length > 0;) {
     const batch = await parts.peer(slots.length <= urgentSlotsMax).fetch(account, slots);
     const received = await parts.reconcile(account, batch.registers);
     differences += received.merged;

@@ -59,7 +59,7 @@ async function listVisible(
 ): Promise<Page<ContainerListEntry>> {
   const entries: ContainerListEntry[] = [];
   const pacer = new Pacer(clock);
-  for (let rest = { ...options, limit: bucketsMax }; ; ) {
+  for (let rest = { ...options, limit: bucketsMax }; ;) {
     const page = await objects.accounts.listContainers(account, rest);
     for (const entry of page.entries) {
       await pacer.pause();

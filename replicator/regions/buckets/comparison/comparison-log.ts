@@ -109,7 +109,7 @@ export class ComparisonLog {
   }
 
   private async *all(): AsyncIterable<{ readonly name: string; readonly text: string }> {
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await createRecords(this.context).list(logKey, { after, limit: pageEntries });
       yield* page.entries;
       if (!page.more) return;

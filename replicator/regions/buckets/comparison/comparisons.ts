@@ -114,7 +114,7 @@ export class Comparisons {
     let { differences } = start;
     const errors: unknown[] = [];
     try {
-      for (let { position } = start; ; ) {
+      for (let { position } = start; ;) {
         signal.throwIfAborted();
         const startedMs = clock.monotonicMs();
         const { names, next } = await scanDifferences(site, pair, position);

@@ -70,7 +70,7 @@ export class BucketProtection implements Required<Protection> {
     if ((await this.index.count()) === 0) return { total: 0, resources: [] };
     const progress = await this.site.replication.progress();
     const resources: UnderReplicated[] = [];
-    for (let marker = after; resources.length < limit; ) {
+    for (let marker = after; resources.length < limit;) {
       const entries = await this.index.list(marker, limit - resources.length);
       const last = entries.at(-1);
       if (last === undefined) break;
@@ -86,7 +86,7 @@ export class BucketProtection implements Required<Protection> {
 
   async survey(): Promise<void> {
     const workIndex = createWorkIndex(this.site.context);
-    for (let after: ContainerName | undefined; ; ) {
+    for (let after: ContainerName | undefined; ;) {
       const { entries, more } = await workIndex.list(replicationWorkKind, after, pageRows);
       await inParallel(entries, readsInFlightMax, async (named) => {
         const container = await readContainer(this.site.context, named);
@@ -107,7 +107,7 @@ export class BucketProtection implements Required<Protection> {
     await this.policies.repair(replacements, abandoned);
     // Segment containers come second, because they follow the regions of their buckets.
     for (const restoreOne of [this.restoreLost, this.restoreSegments])
-      for (let marker = ''; ; ) {
+      for (let marker = ''; ;) {
         const entries = await this.index.list(marker, pageRows);
         await inParallel(entries, changesInFlightMax, (entry) =>
           this.recordingFailure(entry, restoreOne.call(this, entry, { replacements, abandoned })),

@@ -48,7 +48,7 @@ export async function findFormerCopies(
       await recordMissing(site, named, broken);
     }
     for (const account of await site.accountNames())
-      for (let marker: string | undefined = ''; marker !== undefined; ) {
+      for (let marker: string | undefined = ''; marker !== undefined;) {
         signal?.throwIfAborted();
         const { entries, more } = await accounts.listContainers(account, {
           marker,

@@ -56,7 +56,7 @@ export async function searchManifests(
   const names = new Set<string>();
   let searched = 0;
   for (const table of [objectTable, versionTable])
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
+    for (let marker: string | undefined = ''; marker !== undefined;) {
       const request = { table, partition: container.id, marker, limit: pageRows };
       const page = await site.context.tables.list(request);
       const rows = page.entries.flatMap(({ row }) => row ?? []);

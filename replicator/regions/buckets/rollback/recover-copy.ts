@@ -151,7 +151,7 @@ async function retire(
         await dropVersion(site, container, offerOf(held));
     }
   };
-  for (let from: string | undefined = ''; from !== undefined; ) {
+  for (let from: string | undefined = ''; from !== undefined;) {
     signal.throwIfAborted();
     const page = await readDigests(context, container, { from, windows: 1 });
     await inParallel(page.names, inFlightMax, ({ name }) => dropOld(name));

@@ -81,7 +81,7 @@ export async function withdrawMarkers(
   target: MergeTarget,
   versionId: string,
 ): Promise<void> {
-  for (let isDone = false; !isDone; )
+  for (let isDone = false; !isDone;)
     isDone = await mergeVersions<boolean>(context, target, async (versions, top) => {
       const marker = await findOutranked(versions, versionId);
       if (marker === undefined) return { answer: true };

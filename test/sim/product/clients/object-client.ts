@@ -127,7 +127,7 @@ export class ObjectClient {
   /** All versions and delete markers. It is for a healthy cloud, which must answer. */
   async list(bucket: string): Promise<Listed[]> {
     const listed: Listed[] = [];
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await this.insist({
         method: 'GET',
         path: `/${bucket}?versions&max-keys=97${after}`,

@@ -71,7 +71,7 @@ export class Operator {
   /** `pileus verify`. Undefined if it could not finish. */
   async verify(deep: boolean): Promise<Finding[] | undefined> {
     const findings: Finding[] = [];
-    for (let after: CallArguments<'verify'>['after']; ; ) {
+    for (let after: CallArguments<'verify'>['after']; ;) {
       const page = await this.attempt('verify', { deep, ...(after && { after }) });
       if (page === undefined) return undefined;
       findings.push(...page.findings);
