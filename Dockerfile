@@ -1,6 +1,6 @@
 # Pileus for objects and volumes, for x86-64 and arm64: docker build -t pileus .
 # docs/operator/container.md describes the image.
-FROM docker.io/library/node:24-trixie-slim AS package
+FROM docker.io/library/node:26-trixie-slim AS package
 RUN apt-get update && apt-get install -y --no-install-recommends binutils
 COPY . /source
 RUN /source/tools/debian/build.sh /package

@@ -1,5 +1,5 @@
 /** Randomness: the system's generator for keys and IDs, and a seeded one for tests. */
-import { type KeyPairKeyObjectResult, randomBytes } from 'node:crypto';
+import { type KeyObject, randomBytes } from 'node:crypto';
 
 export interface Random {
   bytes(count: number): Buffer;
@@ -8,7 +8,7 @@ export interface Random {
   /** A fraction in [0, 1). */
   unit(): number;
   /** Replaces OpenSSL's generator of P-256 keys. Only a simulated machine has it. */
-  keyPair?(): KeyPairKeyObjectResult;
+  keyPair?(): { publicKey: KeyObject; privateKey: KeyObject };
 }
 
 export function randomHex(random: Random, bytes: number): string {

@@ -45,7 +45,7 @@ function download(port: number, url: string, leaveAfterBytes = Number.POSITIVE_I
     });
     const got: Buffer[] = [];
     let bytes = 0;
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       got.push(chunk);
       bytes += chunk.length;
       if (bytes > leaveAfterBytes) socket.destroy();

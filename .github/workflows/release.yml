@@ -37,7 +37,7 @@ jobs:
         with: { persist-credentials: false }
       - name: Build the Debian package
         run: >
-          docker run --rm -v "$PWD:/source:ro" -v "$PWD/dist:/dist" docker.io/library/node:24-bookworm
+          docker run --rm -v "$PWD:/source:ro" -v "$PWD/dist:/dist" docker.io/library/node:26-bookworm
           sh -c 'git config --global safe.directory /source && /source/tools/debian/build.sh /dist &&
           chown -R --reference /source /dist'
       - name: Build the image

@@ -2,14 +2,9 @@
 import type { StatsFs } from 'node:fs';
 import { findKoffi, type Koffi } from './koffi.ts';
 
-const fuse = 0x65735546;
-const mebibyte = 1024 * 1024;
-
 /** Blocks are counted in `frsize`. virtiofs reports a `bsize` of 1 MiB for blocks of 4 KiB. */
-export function spaceOf({ type, bsize, frsize, blocks, bavail }: StatsFs) {
-  // Early versions of Node.js 24 do not report `frsize`.
-  const blockBytes = frsize || (type === fuse && bsize === mebibyte ? 4096 : bsize);
-  return { totalBytes: blocks * blockBytes, freeBytes: bavail * blockBytes };
+export function spaceOf({ frsize, blocks, bavail }: StatsFs) {
+  return { totalBytes: blocks * frsize, freeBytes: bavail * frsize };
 }
 
 /** `FALLOC_FL_KEEP_SIZE` and `FALLOC_FL_PUNCH_HOLE` */

@@ -119,6 +119,7 @@ export class ThreadPool implements TaskPool {
     };
     let isReusable = false;
     try {
+      // @ts-expect-error Piscina infers the list's type from the wrong overload of `postMessage`.
       const report = await lane.run(assignment, { transferList: [port], signal: ending.signal });
       budget.add(report.used);
       isReusable = report.heldBytes <= this.limits.idleBytesMax;

@@ -1,6 +1,6 @@
 /** Runs the driver contract against the fake driver behind RPC. */
 
-import { Duplex, PassThrough } from 'node:stream';
+import { duplexPair } from 'node:stream';
 import { expect, it } from 'vitest';
 import { createLogger, Failure, systemClock } from '#common';
 import { until } from '#common/testing/until';
@@ -33,20 +33,12 @@ const specOfNumber = (number: number): GuestSpec => ({
   configDrive: Buffer.from('a drive'),
 });
 
-function wire(): [Duplex, Duplex] {
-  const [there, back] = [new PassThrough(), new PassThrough()];
-  return [
-    Duplex.from({ readable: there, writable: back }),
-    Duplex.from({ readable: back, writable: there }),
-  ];
-}
-
 driverContract('A hypervisor by calls', async () => {
   const log = createLogger({ level: 'silent' });
   const clock = systemClock;
   const closing: (() => void)[] = [];
   const behind = (driver: FakeHypervisor): RemoteHypervisor => {
-    const [near, far] = wire();
+    const [near, far] = duplexPair();
     const serving = serveCalls(far, hypervisorCalls(driver), { clock, log });
     const client = new RpcClient(near, { clock });
     closing.push(
@@ -96,7 +88,7 @@ it('reports guests that stop during and after an interrupted watch', async () =>
   const fake = new FakeHypervisor({ clock });
   const calls = hypervisorCalls(fake);
   const breaking: (() => void)[] = [];
-  const [near, far] = wire();
+  const [near, far] = duplexPair();
   const serving = serveCalls(
     far,
     {

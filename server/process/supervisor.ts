@@ -15,7 +15,7 @@ export interface Supervisor {
 }
 
 /** Node.js does not start with a flag that its V8 lacks. */
-export const isKnownV8 = process.versions.v8.startsWith('13.6.');
+export const isKnownV8 = process.versions.v8.startsWith('14.6.');
 
 /**
  * With V8's initial young generation of 1 MiB, the objects of requests in flight are promoted, and

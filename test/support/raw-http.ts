@@ -19,7 +19,7 @@ export function raw(
       socket.destroy();
       resolve(Buffer.concat(got).toString('latin1'));
     };
-    socket.on('data', (chunk) => got.push(chunk));
+    socket.on('data', (chunk: Buffer) => got.push(chunk));
     socket.on('error', end);
     socket.on('close', end);
     for (const piece of pieces) socket.write(piece);

@@ -143,7 +143,7 @@ async function bundle(starts: readonly string[], outdir: string, plugins: readon
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     // V8 keeps the text in memory. Names stay as they are, for stack traces.
     minifyWhitespace: true,
     lineLimit: 200,

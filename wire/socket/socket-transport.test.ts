@@ -48,7 +48,7 @@ function stranger(path: string, sends: Buffer, raw = false, onProved = () => {})
     const secret = secretOf('plaintext');
     const proof = new Proof({ side: 'client', secret, nonce: Buffer.alloc(32, 7), send });
     if (raw) socket.write(sends);
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       const rest = proved || raw ? bytes : proof.push(bytes);
       if (rest === undefined) return;
       if (!proved && !raw) socket.write(sends, onProved);
@@ -236,7 +236,7 @@ async function silentServer(upTo: 'nothing' | 'welcome') {
       ringEpoch: 0,
     };
     let proved = false;
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (proved || proof.push(bytes) === undefined) return;
       proved = true;
       socket.write(messageOf((to) => writeWelcome(to, greeting)));

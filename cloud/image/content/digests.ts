@@ -55,6 +55,7 @@ export class Digests {
       atomics: 'disabled',
       execArgv: [],
     });
+    // @ts-expect-error Piscina infers this list's type from the wrong overload of `postMessage`.
     return this.threads.run(task, { transferList: [task.port] });
   }
 }

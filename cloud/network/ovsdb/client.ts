@@ -90,7 +90,7 @@ export class OvsdbClient {
         socket.destroy(error instanceof Error ? error : undefined),
       );
     });
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       try {
         for (const message of stream.push(chunk)) this.take(message);
       } catch (error) {

@@ -65,6 +65,7 @@ async function withQemu<T>(
   child.on('error', (error) => {
     errors += error.message;
   });
+  // @ts-expect-error The types of Node.js lack this documented form.
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
   const closed = new Promise((resolve) => child.once('close', resolve));
   try {

@@ -16,7 +16,7 @@ export async function flipWithin(folder: string, marker: string): Promise<Flip |
     await nextTurn();
     // The device may remove it meanwhile.
     const flip = ifThere(() => {
-      const at = fs.readFileSync(file).lastIndexOf(marker, undefined, 'latin1');
+      const at = fs.readFileSync(file).lastIndexOf(marker, 'latin1');
       return at < 0 ? undefined : flipAt(file, at + marker.length - 1);
     });
     if (flip !== undefined) return flip;

@@ -20,11 +20,6 @@ function deriveKey(secret: string, head: Buffer): Promise<Buffer> {
   const salt = head.subarray(0, saltBytes);
   if (head[saltBytes] === algorithms.pbkdf2Aes)
     return promisify(crypto.pbkdf2)(secret, salt, 8_192, 32, 'sha256');
-  if (typeof crypto.argon2 !== 'function')
-    throw new AdminFailure(
-      'NotImplemented',
-      'This call needs Node.js 24.7 or later on the server.',
-    );
   const cost = { passes: 1, memory: 65_536, parallelism: 4, tagLength: 32 };
   const derive = promisify(crypto.argon2);
   return derivations.within(() => derive('argon2id', { message: secret, nonce: salt, ...cost }));

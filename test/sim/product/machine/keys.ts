@@ -6,7 +6,6 @@ import {
   createPrivateKey,
   createPublicKey,
   type KeyObject,
-  type KeyPairKeyObjectResult,
 } from 'node:crypto';
 import type { Random } from '#common';
 
@@ -25,7 +24,7 @@ function pointOf(scalar: bigint): { x: Buffer; y: Buffer } {
   return { x: point.subarray(1, 33), y: point.subarray(33) };
 }
 
-export function seededKeyPair(random: Random): KeyPairKeyObjectResult {
+export function seededKeyPair(random: Random): { publicKey: KeyObject; privateKey: KeyObject } {
   const secret = scalarOf(random.bytes(32));
   const { x, y } = pointOf(secret);
   const text = (bytes: Buffer) => bytes.toString('base64url');
