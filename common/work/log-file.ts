@@ -27,12 +27,11 @@ process.on('exit', () => {
 export class LogFile {
   private readonly options: LogFileOptions;
   private readonly clock: Clock;
-  private handle: fs.promises.FileHandle | undefined;
   private waiting: string[] = [];
   private waitingSize = 0;
   private writing: Promise<void> | undefined;
   private bytes = 0;
-  private checkedMs = 0;
+  private checkedMs = Number.NEGATIVE_INFINITY;
   private dropped = { lines: 0, cause: '' };
   private isRetryPending = false;
 
@@ -89,15 +88,16 @@ export class LogFile {
     let lines: string[] | undefined;
     try {
       // The lines keep waiting meanwhile, where `flushAtExit` finds them.
-      const handle = await this.open();
+      await this.prepare();
       lines = this.take();
       const noted = this.dropped.lines;
       const text = Buffer.from((noted > 0 ? this.gapLine() : '') + lines.join(''));
-      await handle.appendFile(text);
+      await fs.promises.appendFile(this.options.path, text);
       this.bytes += text.length;
       this.dropped.lines -= noted;
       this.options.onWrite();
     } catch (error) {
+      this.checkedMs = Number.NEGATIVE_INFINITY;
       this.drop((lines ?? this.take()).length, messageOf(error));
       this.options.onWrite(error);
     }
@@ -123,22 +123,20 @@ export class LogFile {
     return `\n${JSON.stringify({ level: 40, time, dropped: lines, msg })}\n`;
   }
 
-  private async open(): Promise<fs.promises.FileHandle> {
+  /** Replaces a full file, and creates a missing folder. */
+  private async prepare(): Promise<void> {
     const { path, bytesMax } = this.options;
     const isFresh = this.clock.monotonicMs() - this.checkedMs < checkEveryMs;
-    if (this.handle !== undefined && isFresh && this.bytes < bytesMax) return this.handle;
+    if (isFresh && this.bytes < bytesMax) return;
     this.checkedMs = this.clock.monotonicMs();
-    const old = this.handle;
-    this.handle = undefined;
-    await old?.close();
     const stat = await unlessCode('ENOENT', fs.promises.stat(path));
+    this.bytes = stat?.size ?? 0;
     // Only the file's own folder: a data folder that was moved must not reappear.
     if (stat === undefined) await unlessCode('EEXIST', fs.promises.mkdir(dirname(path)));
-    else if (stat.size >= bytesMax)
+    else if (stat.size >= bytesMax) {
       await unlessCode('ENOENT', fs.promises.rename(path, `${path}.1`));
-    this.handle = await fs.promises.open(path, 'a');
-    this.bytes = (await this.handle.stat()).size;
-    return this.handle;
+      this.bytes = 0;
+    }
   }
 }
 
