@@ -176,8 +176,8 @@ test.each([
 
 test('the tested Node.js has everything, and under another the inactive parts are named', () => {
   expect(runtimeWarnings(ownRuntime())).toEqual([]);
-  expect(runtimeWarnings({ ...ownRuntime(), version: '26.0.0', hasFlags: false })).toEqual([
-    expect.stringMatching(/is 26.0.0, .* tested with 24.*Inactive: the tuning of V8[^;]*$/),
+  expect(runtimeWarnings({ ...ownRuntime(), version: '28.0.0', hasFlags: false })).toEqual([
+    expect.stringMatching(/is 28.0.0, .* tested with 26.*Inactive: the tuning of V8[^;]*$/),
   ]);
 });
 
