@@ -11,7 +11,7 @@ function typed(text: string, isTTY: boolean) {
   else input.end(text);
   return {
     answer: readPassword(input as unknown as NodeJS.ReadStream, questions, { twice: true }),
-    shown: () => String(questions.read()),
+    shown: () => String(questions.read(questions.readableLength)),
   };
 }
 

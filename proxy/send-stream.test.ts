@@ -53,7 +53,7 @@ test.each([
     expect(socket.destroyed).toBe(false);
     const before = findAcknowledgedBytes(socket);
     await until(() => {
-      client.read();
+      client.read(client.readableLength);
       expect(findAcknowledgedBytes(socket)).not.toBe(before);
     });
   }

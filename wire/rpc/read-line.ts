@@ -5,7 +5,8 @@ import type { Duplex } from 'node:stream';
 export function readLine(socket: Duplex, receive: (line: string) => void): void {
   let held = Buffer.alloc(0);
   const read = () => {
-    held = Buffer.concat([held, socket.read() ?? Buffer.alloc(0)]);
+    for (let piece = socket.read(); piece !== null; piece = socket.read())
+      held = Buffer.concat([held, piece]);
     const end = held.indexOf('\n');
     if (end < 0) return;
     socket.off('readable', read);

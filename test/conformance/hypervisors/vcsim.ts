@@ -33,7 +33,7 @@ export async function startVcsim(folder: string, password: string) {
   ];
   const child = spawn(program, args, { env: { TMPDIR: folder } });
   await until(
-    async () => String(child.stdout.read()),
+    async () => String(child.stdout.read(child.stdout.readableLength)),
     (text) => text.includes('GOVC_URL'),
   );
   const [datastore = ''] = fs.globSync(join(folder, 'govcsim-*LocalDS_0*'));

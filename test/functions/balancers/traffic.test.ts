@@ -35,9 +35,13 @@ describe('a load balancer', { timeout: 300_000 }, () => {
       site.within(from, 'bash', '-c', `exec 3<>/dev/tcp/${address}/80; cat <&3 & cat >&3`),
     );
     return async () => {
-      child.stdout.read();
+      child.stdout.read(child.stdout.readableLength);
       child.stdin.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
-      await until(async () => expect(await String(child.stdout.read())).toContain('200 OK'), soon);
+      await until(
+        async () =>
+          expect(await String(child.stdout.read(child.stdout.readableLength))).toContain('200 OK'),
+        soon,
+      );
     };
   }
 
