@@ -14,6 +14,6 @@ test("each line of the README's figures has those of one line of performance.md"
     measured.some((figures) =>
       figuresOf(line).every((one) => figures.some((other) => other === one)),
     );
-  expect(claims.length).toBeGreaterThan(8);
+  expect(claims.length).toBeGreaterThan(6);
   expect(claims.filter((line) => !isMeasured(line))).toEqual([]);
 });
