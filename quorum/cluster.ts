@@ -2,7 +2,7 @@
 
 import type { Clock, Logger, Metrics, Random } from '#common';
 import type { SlowCalls } from '#common/work/slow-calls';
-import type { DeviceService, Row } from '#wire';
+import type { DeviceService, Row, Version } from '#wire';
 import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
 import type { Blobs } from './blobs.ts';
 import { Core } from './core.ts';
@@ -70,9 +70,10 @@ export interface Cluster {
   health(): ClusterHealth;
   /**
    * Rewrites a row under a new version, using `held` (with its body) if that is the newest. Needed
-   * when a primary rejects repair because of a promise whose accept never arrived.
+   * when a primary rejects repair because of a promise whose accept never arrived. The new
+   * version is higher than `above`, which is that promise.
    */
-  renew(ref: RowRef, held: Row): Promise<void>;
+  renew(ref: RowRef & { readonly above?: Version }, held: Row): Promise<void>;
   /**
    * Switches to another ring. Of two consecutive rings, one must be a `JointRing` unless no replica
    * moves. Resolves when all operations that started under earlier rings have ended.

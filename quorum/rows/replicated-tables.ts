@@ -1,6 +1,14 @@
 /** Implements `Tables` with quorums of replicas. */
 import { Failure, KeyedLocks } from '#common';
-import { type Fence, type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
+import {
+  epochOf,
+  type Fence,
+  type Row,
+  type RowKey,
+  type ScanRequest,
+  scanRowsMax,
+  type Version,
+} from '#wire';
 import type { Core } from '../core.ts';
 import { moveRows } from '../spread/move-rows.ts';
 import { isMoved, rowMoved } from '../spread/moved-mark.ts';
@@ -150,8 +158,10 @@ export class ReplicatedTables implements Tables {
     return write();
   }
 
-  async renew(ref: RowRef, held: Row): Promise<void> {
-    const key = keyOf(this.core.hasher, ref);
+  async renew(ref: RowRef & { readonly above?: Version }, held: Row): Promise<void> {
+    const { above = held.version } = ref;
+    const key = keyOf(this.core.hasher, { ...ref, epoch: epochOf(above) });
+    this.core.versions.observe(key, above);
     await this.locks.within(nameOf(key), () =>
       this.core.epochs.within(() => this.register.renew(key, held)),
     );

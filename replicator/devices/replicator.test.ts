@@ -456,6 +456,20 @@ test.each([
   expect(await world.differing()).toEqual([]);
 });
 
+test('a slow primary receives a row although its promise is hours ahead', async () => {
+  const world = new ReplicatorFixture();
+  const cluster = world.cluster();
+  const key = keyIn(world, 'p', 's');
+  const [first = 0, ...others] = world.primariesOf(key.hash);
+  const device = world.memory(first);
+  await device.prepareRow(key, { timeUs: systemClock.nowUs() + 8 * 3600e6, coordinator: 0 });
+  for (const other of others) await world.memory(other).acceptRow(rowWrite(key, 6, 'new'));
+  // A quorum has promised before this device's refusal could arrive.
+  device.prepareRow = () => new Promise(() => undefined);
+  await world.replicator({}, undefined, undefined, cluster.renew.bind(cluster)).repairOnce();
+  expect((await device.readRow(key, { body: false }))?.meta.toString()).toBe('new');
+});
+
 test.each(['is being refilled', 'has a bad copy'])(
   'a primary with a promise receives the row although it %s',
   async (trouble) => {

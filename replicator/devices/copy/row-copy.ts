@@ -3,10 +3,10 @@ import { Failure, isFailure } from '#common';
 import {
   type AcceptOutcome,
   compareVersions,
-  epochOf,
   type Row,
   type RowKey,
   type RowWrite,
+  type Version,
 } from '#wire';
 import type { DeviceClient } from '../device-client.ts';
 
@@ -19,7 +19,7 @@ export type CopyOutcome =
   | { readonly outcome: 'irreparable'; readonly reason: string };
 
 /** The signature of `Cluster.renew`. */
-export type RenewRow = (key: RowKey & { readonly epoch: number }, held: Row) => Promise<void>;
+export type RenewRow = (key: RowKey & { readonly above: Version }, held: Row) => Promise<void>;
 
 export interface RowCopyOptions {
   readonly wait: (bytes: number) => Promise<void>;
@@ -62,7 +62,7 @@ export async function copyRow(
     // A replica blocked by a Paxos promise would stay stale until the row is written again.
     const states = await Promise.all(refusing.map((peer) => heldBy(peer, key, row)));
     if (states.some((one) => one !== 'newer')) {
-      await renew?.({ ...key, epoch: Math.max(...outcomes.map(refusingEpoch)) }, row);
+      await renew?.({ ...key, above: outcomes.reduce(newerRefusal, version) }, row);
       // A quorum has the new version, possibly without this device; the next pass checks.
       if (states.includes('unknown') || refusing.some(isNewcomer))
         return { outcome: 'failed', error: heldUp(key) };
@@ -78,11 +78,10 @@ export async function copyRow(
 const isFullAnswer = (answer: PromiseSettledResult<AcceptOutcome> | undefined): boolean =>
   answer?.status === 'rejected' && isFailure(answer.reason) && answer.reason.code === 'device-full';
 
-/** A majority may accept a ballot whose epoch is too low for the one device with a promise. */
-function refusingEpoch(answer: PromiseSettledResult<AcceptOutcome>): number {
-  return answer.status === 'fulfilled' && answer.value.outcome === 'superseded'
-    ? epochOf(answer.value.by)
-    : 0;
+/** A majority may accept a ballot that is too low for the one device with a promise. */
+function newerRefusal(newest: Version, answer: PromiseSettledResult<AcceptOutcome>): Version {
+  if (answer.status === 'rejected' || answer.value.outcome === 'ok') return newest;
+  return compareVersions(answer.value.by, newest) > 0 ? answer.value.by : newest;
 }
 
 /**
