@@ -11,6 +11,11 @@ export interface RowRef {
   readonly fence?: Fence | undefined;
   /** The minimum epoch of written versions. A write adopts the row's epoch if that is higher. */
   readonly epoch?: number | undefined;
+  /**
+   * Set while writes with old versions may still reach the partition key. Its promises are then
+   * logged, since a bound would refuse those writes after a crash.
+   */
+  readonly awaitsOlderRows?: boolean | undefined;
 }
 
 /**

@@ -221,11 +221,8 @@ export class ReplicatedTables implements Tables {
 
   private wayOf(ref: RowRef, { to, step, epoch }: RowMove): MovingRowKeys {
     const { hasher } = this.core;
-    const moved = keyOf(hasher, { ...ref, partition: to, epoch });
-    // A bound that a crash leaves refuses copies. Their new versions would hide the writes that the
-    // old shard gets until `carry`.
-    const mayBound = step === 'carry';
-    return { from: keyOf(hasher, ref), to: { ...moved, mayBound }, step };
+    const moved = { ...ref, partition: to, epoch, awaitsOlderRows: true };
+    return { from: keyOf(hasher, ref), to: keyOf(hasher, moved), step };
   }
 
   private read(key: RowKey, body: boolean): Promise<Row | undefined> {

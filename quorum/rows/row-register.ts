@@ -93,7 +93,7 @@ export class RowRegister {
     { resume, frees = false, onVersion }: RegisterUpdate = {},
   ): Promise<UpdateOutcome> {
     const past = resume ?? { open: [], decisions: 0 };
-    const asked = { mayBound: true, ...key };
+    const asked = { ...key, mayBound: key.awaitsOlderRows !== true };
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
       onVersion?.();

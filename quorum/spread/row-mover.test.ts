@@ -177,13 +177,14 @@ test('a copy that the new shard refuses does not hide a write to the old one', a
   expect(sealed).toMatchObject({ reason: { kind: 'busy', code: 'row-promised' } });
 });
 
-test('a new shard gets no bound of promises while the old one takes writes', async () => {
+test('a new shard gets no bound of promises until all rows have moved', async () => {
   const world = new TestReplicas({ replicas: 1, devices: 1 });
   const { tables } = world.cluster();
   const prepare = vi.spyOn(world.devices[0]?.service ?? expect.unreachable(), 'prepareRow');
   const row = { meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0) };
   const bounded = [];
-  for (const step of steps) {
+  const behindCursor = { partition: 'q', awaitsOlderRows: true };
+  for (const step of steps.toSpliced(-1, 0, behindCursor)) {
     await world.run(tables.update({ ...ref, ...step }, () => row));
     const [{ partition, mayBound }] = prepare.mock.lastCall ?? expect.unreachable();
     bounded.push([partition, mayBound]);
@@ -192,7 +193,8 @@ test('a new shard gets no bound of promises while the old one takes writes', asy
     [ref.partition, true],
     [ref.partition, true],
     ['q', false],
-    ['q', true],
+    ['q', false],
+    ['q', false],
     ['q', true],
   ]);
 });
