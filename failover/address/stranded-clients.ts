@@ -1,5 +1,5 @@
 /**
- * Resets the connections of a dead holder of the virtual IP. A client that is only waiting for a
+ * Resets the connections of a former holder of the virtual IP. A client that is only waiting for a
  * reply sends nothing, and would never learn of the failure.
  *   1. The holder lists its connections in heartbeats.
  *   2. The next holder sends each client "tickle ACKs", whose sequence numbers are wrong.
@@ -20,7 +20,7 @@ const halves = [0, 2 ** 31];
 const numberPairs = halves.flatMap((sequence) => halves.map((ack) => ({ sequence, ack })));
 
 export class StrandedClients {
-  /** Each member's last report. */
+  /** Each member's last report of any connection. */
   private readonly reported = new Map<string, Uint8Array>();
 
   constructor(reports: Pick<HeartbeatReports, 'add'>, own: () => Iterable<ClientConnection>) {
@@ -30,8 +30,8 @@ export class StrandedClients {
         return records.length === 0 ? undefined : Buffer.concat(records);
       },
       read: (member, report) => {
-        if (report === undefined) this.reported.delete(member);
-        else this.reported.set(member, Buffer.from(report));
+        // A holder that steps down reports none, but its resets may have come too late.
+        if (report !== undefined) this.reported.set(member, Buffer.from(report));
       },
     });
   }

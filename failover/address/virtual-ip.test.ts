@@ -85,6 +85,14 @@ test('a holder that cannot serve releases the address early, and does not take i
   expect(await holdersAfter(10_000)).toEqual(['b']);
 });
 
+test('the next holder also tickles the clients of one that has stepped down', async () => {
+  const { unfit, holdersAfter, sent } = cluster();
+  await holdersAfter(5_000);
+  unfit.add('a');
+  expect(await holdersAfter(2_000)).toEqual(['b']);
+  expect(sent[0]).toMatch(/^b .*0a0000071f989c40/);
+});
+
 test('a holder listens for as long as it has the address, so that no client is refused', async () => {
   const { unfit, holdersAfter, steps } = cluster();
   await holdersAfter(5_000);
