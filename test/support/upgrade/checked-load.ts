@@ -136,7 +136,8 @@ export class CheckedLoad {
   private async untilProgress(): Promise<void> {
     const { rounds, blocks } = this;
     await until(
-      () => this.failures.length > 0 || (this.rounds > rounds + 1 && this.blocks > blocks),
+      () => ({ s3: this.rounds > rounds + 1, nbd: this.blocks > blocks }),
+      ({ s3, nbd }) => this.failures.length > 0 || (s3 && nbd),
     );
   }
 
