@@ -12,10 +12,10 @@ export interface RowRef {
   /** The minimum epoch of written versions. A write adopts the row's epoch if that is higher. */
   readonly epoch?: number | undefined;
   /**
-   * Set while writes with old versions may still reach the partition key. Its promises are then
-   * logged, since a bound would refuse those writes after a crash.
+   * Saves `update` a sync, by a bound of promises (storage-node/store/rows/DESIGN.md). Only for a
+   * partition key whose every write has a new version: after a crash, a bound refuses old ones.
    */
-  readonly awaitsOlderRows?: boolean | undefined;
+  readonly mayBound?: boolean | undefined;
 }
 
 /**

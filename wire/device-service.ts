@@ -32,7 +32,7 @@ export interface RowKey {
   /** Not part of the key. The call fails as row-fenced if the scope has a higher epoch. */
   readonly fence?: Fence | undefined;
   /** Not part of the key. A prepare's promise may be logged as a bound on the partition key. */
-  readonly mayBound?: boolean;
+  readonly mayBound?: boolean | undefined;
 }
 
 export interface Row {

@@ -14,8 +14,8 @@ import type { RowRef, RowValue, StoredRow } from '../tables.ts';
 
 export const noBytes = Buffer.alloc(0);
 
-/** A key with the options of its writes, which devices ignore. */
-export type WriteKey = RowKey & Pick<RowRef, 'epoch' | 'awaitsOlderRows'>;
+/** A key with the initial epoch of its writes, which devices ignore. */
+export type WriteKey = RowKey & Pick<RowRef, 'epoch'>;
 
 export function keyOf(hasher: KeyHasher, ref: RowRef): WriteKey {
   return {
@@ -25,7 +25,7 @@ export function keyOf(hasher: KeyHasher, ref: RowRef): WriteKey {
     hash: hasher.ofPartition(ref.table, ref.partition),
     fence: ref.fence,
     epoch: ref.epoch,
-    awaitsOlderRows: ref.awaitsOlderRows,
+    mayBound: ref.mayBound,
   };
 }
 

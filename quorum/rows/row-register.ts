@@ -93,13 +93,12 @@ export class RowRegister {
     { resume, frees = false, onVersion }: RegisterUpdate = {},
   ): Promise<UpdateOutcome> {
     const past = resume ?? { open: [], decisions: 0 };
-    const asked = { ...key, mayBound: key.awaitsOlderRows !== true };
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
       onVersion?.();
       const epoch = Math.max(key.epoch ?? 0, ...past.open.map(({ ballot }) => epochOf(ballot)));
       const ballot = this.core.versions.next(key, epoch);
-      const promised = await this.prepare(asked, frees, ballot, past.unfenced).catch(
+      const promised = await this.prepare(key, frees, ballot, past.unfenced).catch(
         (error: unknown) => {
           throw isRowFenced(error) && past.open.length > 0 ? new InterruptedWrite(past) : error;
         },

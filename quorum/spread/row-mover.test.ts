@@ -177,22 +177,20 @@ test('a copy that the new shard refuses does not hide a write to the old one', a
   expect(sealed).toMatchObject({ reason: { kind: 'busy', code: 'row-promised' } });
 });
 
-test('a new shard gets no bound of promises until all rows have moved', async () => {
+test('a shard that rows move to gets no bound of promises', async () => {
   const world = new TestReplicas({ replicas: 1, devices: 1 });
   const { tables } = world.cluster();
   const prepare = vi.spyOn(world.devices[0]?.service ?? expect.unreachable(), 'prepareRow');
   const row = { meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0) };
   const bounded = [];
-  const behindCursor = { partition: 'q', awaitsOlderRows: true };
-  for (const step of steps.toSpliced(-1, 0, behindCursor)) {
-    await world.run(tables.update({ ...ref, ...step }, () => row));
+  for (const step of steps) {
+    await world.run(tables.update({ ...ref, ...step, mayBound: true }, () => row));
     const [{ partition, mayBound }] = prepare.mock.lastCall ?? expect.unreachable();
     bounded.push([partition, mayBound]);
   }
   expect(bounded).toEqual([
     [ref.partition, true],
     [ref.partition, true],
-    ['q', false],
     ['q', false],
     ['q', false],
     ['q', true],
@@ -258,4 +256,11 @@ test('no row moves to a quorum of devices that are nearly full', async () => {
   setFree(1, 2 ** 30);
   await world.run(carryAll(cluster));
   expect(await moved()).toBe(1);
+});
+
+test('a reference that allows a bound takes no write with a chosen version', async () => {
+  const { tables } = new TestReplicas({ replicas: 1, devices: 1 }).cluster();
+  const old = { version: { timeUs: 1, coordinator: 1 } };
+  const written = tables.putAt({ ...ref, mayBound: true }, undefined, old);
+  await expect(written).rejects.toMatchObject({ kind: 'bug' });
 });

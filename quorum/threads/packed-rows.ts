@@ -9,7 +9,7 @@ export type PackedRef = readonly [
   epoch: number | undefined,
   fenceScope: string | undefined,
   fenceEpoch: number,
-  awaitsOlderRows: boolean | undefined,
+  mayBound: boolean | undefined,
   passage?: RowMove,
 ];
 
@@ -24,15 +24,23 @@ export type PackedRow = readonly [
 ];
 
 export function packRef(ref: RowRef): PackedRef {
-  const { table, partition, sort, epoch, fence, awaitsOlderRows: awaits, passage } = ref;
-  const packed = [table, partition, sort, epoch, fence?.scope, fence?.epoch ?? 0, awaits] as const;
+  const { table, partition, sort, epoch, fence, mayBound, passage } = ref;
+  const packed = [
+    table,
+    partition,
+    sort,
+    epoch,
+    fence?.scope,
+    fence?.epoch ?? 0,
+    mayBound,
+  ] as const;
   return passage === undefined ? packed : [...packed, passage];
 }
 
 export function unpackRef(ref: PackedRef): RowRef {
   const fence = ref[4] === undefined ? undefined : { scope: ref[4], epoch: ref[5] };
   const [table, partition, sort, epoch] = ref;
-  const plain = { table, partition, sort, fence, epoch, awaitsOlderRows: ref[6] };
+  const plain = { table, partition, sort, fence, epoch, mayBound: ref[6] };
   return ref[7] === undefined ? plain : { ...plain, passage: ref[7] };
 }
 

@@ -22,7 +22,7 @@ export class Register {
   }
 
   get ref() {
-    return { table: 'object', partition: this.partition, sort: this.sort };
+    return { table: 'object', partition: this.partition, sort: this.sort, mayBound: true };
   }
 
   get name(): string {
