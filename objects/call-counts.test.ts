@@ -84,3 +84,19 @@ test('adding and deleting versions', async () => {
   expect(await callsOf(remove)).toEqual({ reads: 2, prepares: 1, writes: 2 });
   expect(await callsOf(remove)).toEqual({ reads: 1, prepares: 2, writes: 4, scans: 1, digests: 1 });
 });
+
+test('deleting the current versions of many keys', async () => {
+  const { containers, objects, open, callsOf } = await start();
+  const { container } = await open('box', { versioning: 'enabled' });
+  const put = async (name: string) =>
+    (await objects.put({ container, name, body: Buffer.from(name) })).info;
+  const older = await put('g');
+  const versions = await Promise.all([...'abcdefgh'].map(put));
+  const remove = ({ name, versionId = '' }: typeof older) =>
+    objects.delete({ container, name }, { versionId });
+  // The first four scan alone.
+  expect(await callsOf(() => Promise.all(versions.map(remove)))).toMatchObject({ scans: 5 });
+  const { entries } = await containers.listVersions(container, { limit: 10 });
+  expect(entries).toHaveLength(1);
+  expect((await objects.get({ container, name: 'g' })).info.versionId).toBe(older.versionId);
+});

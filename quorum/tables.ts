@@ -177,6 +177,8 @@ export interface ListRequest {
   readonly skip?: (row: StoredRow) => boolean;
   /** The page may end early, with `stoppedAfter`, after this many deleted or skipped rows. */
   readonly skippedMax?: number;
+  /** Devices return their tombstones, so that `skippedMax` bounds their work too. */
+  readonly isDense?: boolean;
   readonly spread?: ListedShards;
   readonly fence?: Fence | undefined;
 }

@@ -31,6 +31,7 @@ import { pastAfter } from './history.ts';
 import { deleteLeftovers, migrate } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
 import { isUnsettled, settleHead } from './settle-head.ts';
+import type { SharedScans } from './shared-scans.ts';
 import {
   applyPendingChange,
   asReplacement,
@@ -75,7 +76,7 @@ export interface Decision<T> {
 }
 
 /** Throws to refuse. Returns undefined if the name has changed meanwhile. */
-type Decide<T> = (
+export type Decide<T> = (
   versions: NameVersions,
   top: VersionRow | undefined,
 ) => Promise<Decision<T> | undefined>;
@@ -86,6 +87,7 @@ export async function changeVersions<T>(
   context: ObjectContext,
   ref: ObjectRef,
   decide: Decide<T>,
+  scans?: SharedScans,
 ): Promise<T> {
   return await context.locks.within(`${ref.container.id}/${ref.name}`, async () => {
     let isSettled = false;
@@ -99,6 +101,7 @@ export async function changeVersions<T>(
     };
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const versions = await NameVersions.read(context, ref, true);
+      versions.scans = scans;
       // A write from before versioning must not replace the head once its entry is in the table.
       if (versions.head?.version.legacy === true && !(await holds(versions))) continue;
       if (versions.head?.pending?.insertedBody !== undefined) await writePending(versions);

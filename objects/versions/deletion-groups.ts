@@ -6,9 +6,10 @@ import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import { isRefusal } from '../failures.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
-import { changeVersions } from './change-versions.ts';
+import { changeVersions, type Decide } from './change-versions.ts';
 import { overrideOf } from './check-locks.ts';
 import { deleteVersion, outcomeOf, withoutVersions } from './delete-version.ts';
+import { SharedScans } from './shared-scans.ts';
 import type { Entry } from './version-rows.ts';
 
 interface Group {
@@ -20,6 +21,8 @@ interface Group {
 
 /** The head lists the deleted versions until its next change. */
 const versionsMax = 32;
+/** With fewer names in flight, a shared scan would rarely replace more than one. */
+const sharingNamesMin = 4;
 
 export class DeletionGroups {
   /**
@@ -27,6 +30,7 @@ export class DeletionGroups {
    * older than the deletion, but `changeVersions` confirms it after the decision.
    */
   private readonly open = new Map<string, Group>();
+  private readonly scans = new SharedScans();
 
   async delete(
     context: ObjectContext,
@@ -64,14 +68,16 @@ export class DeletionGroups {
     const close = () => {
       if (this.open.get(key) === group) this.open.delete(key);
     };
-    const done = changeVersions(context, ref, async (versions, top) => {
+    const decide: Decide<(Entry | undefined)[]> = async (versions, top) => {
       close();
       const answer = await Promise.all(versionIds.map((id) => versions.find(id)));
       const deleted = answer.filter((found) => found !== undefined);
       if (deleted.length === 0) return { answer };
       const change = await withoutVersions(versions, top, deleted, options);
       return change && { answer, change };
-    }).finally(close);
+    };
+    const scans = this.open.size >= sharingNamesMin ? this.scans : undefined;
+    const done = changeVersions(context, ref, decide, scans).finally(close);
     const group: Group = { container: ref.container, versionIds, done };
     this.open.set(key, group);
     return group;

@@ -17,6 +17,7 @@ import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import { listAll } from '../rows/list-all.ts';
 import { objectRef, versionRef, versionTable } from '../rows/tables.ts';
 import { isOrder, orderOf, orderTimeUs } from '../rows/version-block.ts';
+import type { SharedScans } from './shared-scans.ts';
 import { applyPendingChange, nullOrderOf, toVersionRow, type VersionRow } from './version-rows.ts';
 
 export class NameVersions {
@@ -28,6 +29,8 @@ export class NameVersions {
   readonly readMs: number;
   /** The table was read, which may show later changes than the head does. */
   hasReadTable = false;
+  /** Set where many names are likely to scan at once. */
+  scans: SharedScans | undefined;
   private newestRow: Promise<VersionRow | undefined> | undefined;
 
   constructor(context: ObjectContext, ref: ObjectRef, lookup: RowLookup, readMs: number) {
@@ -114,7 +117,9 @@ export class NameVersions {
     const from = newerThan && { from: `${ref.name}\0${newerThan}`, reverse: true };
     this.hasReadTable = true;
     const range = { ...tableOf(ref), ...from };
-    for await (const stored of listAll(context.tables, range, from ? undefined : this.newestKey)) {
+    const shared = from ? undefined : this.scans && (await this.scans.rowsOf(context.tables, ref));
+    const rows = shared ?? listAll(context.tables, range, from ? undefined : this.newestKey);
+    for await (const stored of rows) {
       const row = applyPendingChange(head, stored);
       if (row === undefined || !matches(row) || row.version.order === head?.version.order) continue;
       if (waiting !== undefined && isBefore(waiting.version.order, row.version.order)) {

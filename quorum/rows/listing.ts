@@ -62,7 +62,7 @@ class ListingWalk {
   /** False once the first row of a common prefix was one that the request skips. */
   devicesSeek = true;
   /** 0 after a disputed page, since the next ones would be scanned as often. */
-  tombstonesMax = allTombstones;
+  tombstonesMax: number;
   private readonly request: ListRequest;
   private readonly prefix: string;
   private readonly delimiter: string;
@@ -73,6 +73,7 @@ class ListingWalk {
 
   constructor(request: ListRequest) {
     this.request = request;
+    this.tombstonesMax = request.isDense === true ? 0 : allTombstones;
     this.prefix = request.prefix ?? '';
     this.delimiter = request.delimiter ?? '';
     this.reverse = request.reverse === true;

@@ -1,6 +1,6 @@
 /** DeleteObjects: up to 1,000 at once, each with its own outcome. */
 
-import { inParallel, isFailure, Pacer } from '#common';
+import { compareUtf8, inParallel, isFailure, Pacer } from '#common';
 import type { DeleteOutcome, WriteConditions } from '#objects';
 import { costs } from '../../../admission/costs.ts';
 import { readDocument } from '../../body/read-document.ts';
@@ -50,7 +50,10 @@ export const deleteObjects: Operation<KeyOpener> = async (request, services, ope
     throw new S3Failure('AccessDenied');
   const outcomes: Outcome[] = new Array(victims.length);
   const { deletesInFlightMax } = services.settings;
-  await inParallel([...deletions.entries()], deletesInFlightMax, async ([at, deletion]) => {
+  // Neighboring keys share their scans of the version table.
+  const keyAt = (at: number) => victims[at]?.key ?? '';
+  const byKey = [...deletions.entries()].sort(([a], [b]) => compareUtf8(keyAt(a), keyAt(b)));
+  await inParallel(byKey, deletesInFlightMax, async ([at, deletion]) => {
     outcomes[at] =
       'thrown' in deletion
         ? deletion
