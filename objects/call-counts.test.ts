@@ -45,7 +45,7 @@ test('creating and deleting a bucket', async () => {
   expect(await callsOf(create)).toEqual({ reads: 1, prepares: 2, writes: 2 });
   expect(await callsOf(create)).toEqual({ reads: 2 });
   const deletion = await callsOf(() => containers.delete('a', 'box'));
-  expect(deletion).toEqual({ reads: 2, prepares: 2, writes: 2, scans: 1, digests: 4 });
+  expect(deletion).toEqual({ reads: 1, prepares: 2, writes: 2, scans: 1, digests: 4 });
 });
 
 test('completing an upload of two parts', async () => {

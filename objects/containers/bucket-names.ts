@@ -2,8 +2,10 @@
  * The global registry of bucket names, by which S3 finds a bucket without its account. The first
  * container to register a name owns it. Names that are invalid in S3 are not registered.
  *
- * A name is registered before its container exists, and released after that is deleted. A creation
- * in between renews the registration, and the release then leaves it alone.
+ * A name is registered before its container exists, and released after that is deleted.
+ *
+ * Invariant: a registration stays while a creation may rely on it. A recent one is released only
+ * with the container that it names, and it names none if several creations may be in progress.
  */
 
 import { isRecent } from '#common';
@@ -14,13 +16,15 @@ import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { nameRef } from '../rows/tables.ts';
 import type { Container } from './container-service.ts';
 
+type Named = Pick<Container, 'account' | 'name' | 'id'>;
+
 export interface NameRegistry {
   /** Returns the account that owns the name. */
   find(name: string): Promise<string | undefined>;
-  /** Registers the name if it is free. */
-  claim(name: string, account: string): Promise<Claim>;
-  /** Call it before the container is deleted, and its result afterwards. */
-  prepareRelease(name: string, account: string): Promise<() => Promise<void>>;
+  /** Registers the name if it is free, for a container that is about to be created. */
+  claim(container: Named): Promise<Claim>;
+  /** Follows the container's deletion, which began at `sinceUs`, by `earliestUs`. */
+  release(container: Named, sinceUs: number): Promise<void>;
 }
 
 export interface Claim {
@@ -51,40 +55,38 @@ export async function findNameOwner({ tables }: ObjectContext, name: string) {
 export function createNames(context: ObjectContext, findContainer: FindContainer): NameRegistry {
   const { tables, clock } = context;
   /** `unused`: an account that was found to have no container of this name. */
-  const take = (name: string, account: string, unused?: string) =>
-    retryUnknownOutcome(async (): Promise<Claim> => {
-      let owner = account;
-      const { changed } = await tables.update(nameRef(name), (present) => {
-        owner = ownerOf(present) ?? account;
-        if (present === undefined) return jsonRowValue('b', { account, atUs: clock.latestUs() });
-        const sinceUs = claimedUs(present);
-        if (owner !== unused || (owner !== account && isRecent(clock, sinceUs, claimLifeUs)))
-          return 'keep';
-        const nowUs = clock.latestUs();
-        // A release tells registrations apart by their time.
-        return jsonRowValue('b', { account, atUs: nowUs === sinceUs ? nowUs + 1 : nowUs });
-      });
-      return changed ? { owner: account, isNew: true } : { owner };
+  const take = async ({ account, name, id }: Named, unused?: string): Promise<Claim> => {
+    let owner = account;
+    const { changed } = await tables.update(nameRef(name), (present) => {
+      owner = ownerOf(present) ?? account;
+      const taken = { account, atUs: clock.latestUs() };
+      if (present === undefined) return jsonRowValue('b', { ...taken, id });
+      if (unused === undefined || (owner !== unused && owner !== account)) return 'keep';
+      if (!isRecent(clock, claimedUs(present), claimLifeUs))
+        return jsonRowValue('b', { ...taken, id });
+      return owner === account ? jsonRowValue('b', taken) : 'keep';
     });
+    return changed ? { owner: account, isNew: true } : { owner };
+  };
   return {
     find: (name) => findNameOwner(context, name),
-    claim: async (name, account) => {
-      if (!bucketName.test(name)) return { owner: account };
-      const first = await take(name, account);
+    claim: async (wanted) => {
+      if (!bucketName.test(wanted.name)) return { owner: wanted.account };
+      const first = await take(wanted);
       if (first.isNew) return first;
-      const container = await findContainer(first.owner, name);
+      const container = await findContainer(first.owner, wanted.name);
       if (container !== undefined) return { ...first, container };
       // The registration is that of a creation or deletion that is in progress, or crashed halfway.
-      return await take(name, account, first.owner);
+      return await take(wanted, first.owner);
     },
-    prepareRelease: async (name, account) => {
-      const seen = bucketName.test(name) ? await tables.get(nameRef(name)) : undefined;
-      return async () => {
-        if (seen === undefined || ownerOf(seen) !== account) return;
-        const release: RowChange = (present) =>
-          present?.meta.equals(seen.meta) ? 'delete' : 'keep';
-        await tables.update(nameRef(name), release, { wasRead: true });
+    release: async ({ account, name, id }, sinceUs) => {
+      if (!bucketName.test(name)) return;
+      const release: RowChange = (present) => {
+        if (present === undefined || ownerOf(present) !== account) return 'keep';
+        const isItsOwn = new JsonRow('b', present.meta).values.id === id;
+        return isItsOwn || claimedUs(present) < sinceUs - claimLifeUs ? 'delete' : 'keep';
       };
+      await retryUnknownOutcome(() => tables.update(nameRef(name), release, { wasRead: true }));
     },
   };
 }

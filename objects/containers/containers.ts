@@ -105,44 +105,43 @@ async function createContainer(
   checkName(request.name);
   if (!request.isAdopted) checkBucketChange(request.name, noFields, request.system ?? noFields);
   if (request.restoredFromUs === undefined) context.coding.check(request.policy ?? defaultPolicy);
-  // The name is registered first, so that no bucket exists without its name.
-  const claim = request.skipsRegistry
-    ? undefined
-    : await names.claim(request.name, request.account);
-  if (request.globalName === true && claim?.owner !== request.account) {
-    const message = 'Another account owns this bucket name. Choose another name';
-    throw objectFailure('container-name-taken', message, { facts: { container: request.name } });
-  }
-  // Each attempt has a new ID, because an earlier one's container may have been deleted.
   const ours = new Set<string>();
-  const wasRead = claim?.isNew === true;
-  const container =
-    claim?.container?.account === request.account
-      ? existing(request, claim.container)
-      : await retryUnknownOutcome(() => insertContainer(context, request, { ours, wasRead }));
+  const container = await retryUnknownOutcome(async () => {
+    // Each attempt has its own ID and claim, since an earlier one's container may be deleted.
+    const { account, name } = request;
+    const id = randomUuid(context.random);
+    ours.add(id);
+    // The name is registered first, so that no bucket exists without its name.
+    const claim = request.skipsRegistry ? undefined : await names.claim({ account, name, id });
+    if (request.globalName === true && claim?.owner !== account) {
+      const message = 'Another account owns this bucket name. Choose another name';
+      throw objectFailure('container-name-taken', message, { facts: { container: name } });
+    }
+    return claim?.container?.account === account
+      ? claim.container
+      : await insertContainer(context, request, { id, wasRead: claim?.isNew === true });
+  });
+  const created = ours.has(container.id);
+  if (!created && request.exclusive === true)
+    throw objectFailure('container-exists', 'The container already exists. Choose another name', {
+      facts: { container: request.name },
+    });
   context.cache.forget(request.account, request.name);
   context.changed.note('created', container);
-  return { container, created: ours.has(container.id) };
-}
-
-function existing({ exclusive, name }: CreateContainer, container: Container): Container {
-  if (exclusive !== true) return container;
-  throw objectFailure('container-exists', 'The container already exists. Choose another name', {
-    facts: { container: name },
-  });
+  return { container, created };
 }
 
 /** Returns the new container, or the one that already exists. */
 async function insertContainer(
   context: ObjectContext,
   request: CreateContainer,
-  { ours, wasRead }: { readonly ours: Set<string>; readonly wasRead: boolean },
+  { id, wasRead }: { readonly id: string; readonly wasRead: boolean },
 ): Promise<Container> {
   const nowUs = context.clock.latestUs();
   const fresh: Container = {
     account: request.account,
     name: request.name,
-    id: randomUuid(context.random),
+    id,
     createdUs: request.restoredFromUs ?? nowUs,
     modifiedUs: nowUs,
     policy: request.policy ?? defaultPolicy,
@@ -151,13 +150,11 @@ async function insertContainer(
     system: request.system ?? noFields,
     strictOnly: true,
   };
-  ours.add(fresh.id);
   let container = fresh;
   const insert: RowChange = (present) => {
     container = fresh;
     if (present === undefined) return encodeContainer(fresh, false);
     container = decodeContainer(request.account, present);
-    if (!ours.has(container.id)) existing(request, container);
     return 'keep';
   };
   await context.tables.update(containerRef(request.account, request.name), insert, { wasRead });

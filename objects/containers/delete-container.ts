@@ -35,18 +35,18 @@ export async function deleteContainer(
   name: string,
 ): Promise<void> {
   const { cache, tables } = context;
+  const sinceUs = context.clock.earliestUs();
   // Only a sole coordinator's cache has seen every change.
   const cached = context.sole.isActive ? cache.find(account, name) : undefined;
   const container = cached ?? (await readContainer(context, { account, name }));
   if (container === undefined) throw containerMissing(account, name);
   const remove = async () => {
-    const releaseName = await names.prepareRelease(name, account);
     if (context.sole.isActive) await removeAlone(context, container);
     else await removeBesideOthers(context, container);
     cache.markDeleted(container);
     context.changed.note('deleted', container);
     cache.forget(account, name);
-    await Promise.all([announceChange(context, container), releaseName()]);
+    await Promise.all([announceChange(context, container), names.release(container, sinceUs)]);
   };
   cache.forget(account, name);
   await (context.sole.isActive ? cache.deleting(container, remove) : remove());
