@@ -8,7 +8,7 @@ import { createHook } from 'node:async_hooks';
 const harmless =
   /^(Immediate|Microtask|BLOBREADER|JSSTREAM|TLSWRAP|WRITEWRAP|SHUTDOWNWRAP|HTTP\w+|STREAM_END_OF_STREAM|(Pending|Queued)Request)$/;
 /** Node.js's HTTP server refreshes its `Date` header, and looks for timeouts that are all off. */
-const ownTimers = /\((node:internal\/http|node:_http_server):/;
+const ownTimers = /\(node:internal\/http(\/server)?:/;
 
 /** Calls `found` with the kind and the origin of such work, until the result is called. */
 export function watchRealWork(found: (what: string) => void): () => void {
