@@ -1,11 +1,13 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { diskContract } from './disk.contract.ts';
 import { systemDisk } from './disk.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { seededRandom } from './random.ts';
+import { prepareCollector } from './system/idle-memory.ts';
+import { until } from './testing/until.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-disk-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -28,6 +30,23 @@ test('what was just written is read from the page cache', async () => {
   expect(readsCached ? [90_000] : [0, 90_000]).toContain(count);
   expect(target.subarray(0, count).equals(Buffer.alloc(count, 'cached'))).toBe(true);
   await file.close();
+});
+
+test('a file that is dropped while open is closed, and the process continues', async () => {
+  const path = join(scratch, 'dropped');
+  const isOpen = () =>
+    fs
+      .readdirSync('/proc/self/fd')
+      .map((fd) => fs.statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false }))
+      .some((open) => open?.isFile() && open.ino === fs.statSync(path).ino);
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  await systemDisk.open(path, 'create').then(() => expect(isOpen()).toBe(true));
+  await until(() => {
+    prepareCollector()();
+    expect(isOpen()).toBe(false);
+  });
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(path)]]);
 });
 
 test('makeDirectory syncs the entry of a directory that already exists', async () => {

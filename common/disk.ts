@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { readCached } from './system/cached-reads.ts';
 import { allocateBlocks, punchHole, spaceOf } from './system/disk-space.ts';
-import { openFile } from './system/open-file.ts';
+import { droppedFiles, openFile } from './system/open-file.ts';
 import { ReopenedFile } from './system/reopened-file.ts';
 
 export type OpenMode =
@@ -207,6 +207,7 @@ class SystemFile implements DiskFile {
   constructor(path: string, handle: FileHandle) {
     this.path = path;
     this.handle = handle;
+    droppedFiles.register(this, { path, handle }, this);
   }
 
   write(chunks: readonly Uint8Array[], position: number): Promise<void> {
@@ -375,6 +376,7 @@ class SystemFile implements DiskFile {
   close(): Promise<void> {
     return guarded(this.path, async () => {
       await Promise.all([...this.reopened.values()].map((file) => file.close()));
+      droppedFiles.unregister(this);
       await this.handle.close();
     });
   }
