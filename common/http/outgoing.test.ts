@@ -5,11 +5,12 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import * as http from 'node:http';
 import * as https from 'node:https';
-import { type AddressInfo, connect } from 'node:net';
+import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { type ClientOptions, openClient } from './outgoing.ts';
+import { type ClientOptions, openClient, systemTrust } from './outgoing.ts';
 import { signS3 } from './s3-client.ts';
 import { remedyFor, whyUnreachable } from './store-errors.ts';
 
@@ -23,31 +24,47 @@ execFileSync('openssl', [...request.split(' '), '-keyout', caFile, '-out', caFil
 const pem = fs.readFileSync(caFile);
 
 let proxied: string[] = [];
-const proxy = http.createServer(({ url = '' }, response) => {
+const forward: http.RequestListener = ({ url = '' }, response) => {
   proxied.push(url);
   response.end();
-});
-proxy.on('connect', ({ url = '' }, near) => {
-  proxied.push(url);
-  const { hostname, port } = new URL(`http://${url}`);
-  const far = connect(Number(port), hostname, () => near.write('HTTP/1.1 200 OK\r\n\r\n'));
+};
+function tunnel(near: Duplex, host: string, answer: string | Buffer): void {
+  proxied.push(host);
+  const { hostname, port } = new URL(`http://${host}`);
+  const far = connect(Number(port), hostname, () => near.write(answer));
   for (const end of [near, far]) end.on('error', () => end.destroy());
   near.pipe(far).pipe(near);
+}
+const proxy = http.createServer(forward);
+const secureProxy = https.createServer({ key: pem, cert: pem }, forward);
+const misnamed = https.createServer({ key: pem, cert: pem }, forward);
+for (const server of [proxy, secureProxy])
+  server.on('connect', ({ url = '' }, near) => tunnel(near, url, 'HTTP/1.1 200 OK\r\n\r\n'));
+/** RFC 1928, without authentication and for IPv4 addresses. */
+const socks = createServer(async (near) => {
+  await once(near, 'data');
+  near.write(Buffer.from([5, 0]));
+  const [asked] = await once(near, 'data');
+  const host = `${asked.subarray(4, 8).join('.')}:${asked.readUInt16BE(8)}`;
+  tunnel(near, host, Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
 });
 const plain = http.createServer((_, response) => response.end());
 const secure = https.createServer({ key: pem, cert: pem }, (_, response) => response.end());
 
-async function hostOf(server: http.Server, host: string): Promise<string> {
+async function hostOf(server: Server, host: string): Promise<string> {
   await once(server.listen(0, host), 'listening');
   return `${host}:${(server.address() as AddressInfo).port}`;
 }
 const proxyHost = await hostOf(proxy, '127.0.0.1');
+const secureProxyHost = await hostOf(secureProxy, '127.0.0.2');
+const misnamedHost = await hostOf(misnamed, '127.0.0.3');
+const socksHost = await hostOf(socks, '127.0.0.1');
 const plainHost = await hostOf(plain, '127.0.0.2');
 const secureHost = await hostOf(secure, '127.0.0.2');
 
 afterEach(() => vi.unstubAllEnvs());
 afterAll(() => {
-  for (const server of [proxy, plain, secure]) server.close();
+  for (const server of [proxy, secureProxy, misnamed, socks, plain, secure]) server.close();
   fs.rmSync(folder, { recursive: true });
 });
 
@@ -72,6 +89,13 @@ test('uses the proxy of the scheme, and trusts the CA file through it', async ()
   const store = `https://${secureHost}`;
   expect(await send(store, { HTTPS_PROXY: proxyHost }, { caFile })).toEqual([secureHost]);
   expect(await send(store, { http_proxy: url }, { caFile })).toEqual([]);
+});
+
+test('checks the certificate of a store that SOCKS reaches by its address', async () => {
+  const env = { https_proxy: `socks5://${socksHost}` };
+  expect(await send(`https://${secureHost}`, env, { caFile })).toEqual([secureHost]);
+  const sending = send(`https://${misnamedHost}`, env, { caFile });
+  expect(await sending.catch(whyUnreachable)).toContain('for another name');
 });
 
 test('goes directly to no_proxy, to this machine and to what the cloud manages', async () => {
@@ -115,4 +139,17 @@ test.each([
   const target = { endpoint, accessKey: 'a', secretKey: 's', addressingStyle: 'virtual' } as const;
   const signed = signS3(target, { method: 'GET', path });
   expect(`${signed.origin} ${signed.path}`).toBe(expected);
+});
+
+// Last, because the machine trusts the certificate from then on.
+test('checks the certificate of an HTTPS proxy that is given by its address', async () => {
+  systemTrust().secureContext.context.addCACert(pem);
+  const env = {
+    http_proxy: `https://${secureProxyHost}`,
+    https_proxy: `https://${secureProxyHost}`,
+  };
+  expect(await send(`http://${plainHost}`, env)).toEqual([`http://${plainHost}/a`]);
+  expect(await send(`https://${secureHost}`, env)).toEqual([secureHost]);
+  const sending = send(`http://${plainHost}`, { http_proxy: `https://${misnamedHost}` });
+  await expect(sending).rejects.toMatchObject({ cause: { code: 'ERR_TLS_CERT_ALTNAME_INVALID' } });
 });

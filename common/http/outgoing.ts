@@ -1,6 +1,8 @@
 /** The one HTTP client for other systems: the CAs that it trusts, and the site's proxy. */
+import { isIP } from 'node:net';
 import {
   type ConnectionOptions,
+  checkServerIdentity,
   createSecureContext,
   getCACertificates,
   type SecureContext,
@@ -70,13 +72,37 @@ export async function openClient(url: string, options: ClientOptions = {}): Prom
   const agent = { ...own, connect, allowH2: false };
   const { Agent, EnvHttpProxyAgent } = await import('undici');
   if (proxy === '') return new Agent(agent);
-  return new EnvHttpProxyAgent({
+  const proxied = {
     ...agent,
     httpProxy: proxy,
     httpsProxy: proxy,
     noProxy: `localhost,127.0.0.1,::1,${proxyVariable('no_proxy')}`,
-    ...(proxy.startsWith('https:') && { proxyTls: systemTrust() }),
+    ...(proxy.startsWith('https:') && { proxyTls: { ...systemTrust(), ...byAddress(proxy) } }),
+  };
+  if (!isSecure || !proxy.startsWith('socks5:')) return new EnvHttpProxyAgent(proxied);
+  return new Agent({
+    allowH2: false,
+    factory: (origin) =>
+      new EnvHttpProxyAgent({
+        ...proxied,
+        ...(own.connect?.servername === undefined && { requestTls: byAddress(origin) }),
+      }),
   });
+}
+
+/**
+ * With a proxy, undici passes an IP address as the TLS server name, which Node.js refuses. A
+ * reserved name takes its place, and the certificate must still be that of the address.
+ */
+function byAddress(
+  url: string | URL,
+): Pick<ConnectionOptions, 'servername' | 'checkServerIdentity'> {
+  const address = new URL(url).hostname.replace(/^\[|\]$/g, '');
+  if (isIP(address) === 0) return {};
+  return {
+    servername: 'address.invalid',
+    checkServerIdentity: (_, certificate) => checkServerIdentity(address, certificate),
+  };
 }
 
 const shared = new Map<string, Promise<Dispatcher>>();
