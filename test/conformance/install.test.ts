@@ -107,3 +107,20 @@ test('runs the bundle until a source file changes', async () => {
   expect((await traced()).main).toBe('ts');
   expect(await mainOf('--help')).toBe('cli/main.ts');
 });
+
+test('runs no bundle of the folder that an older copy has replaced', async () => {
+  const [program, older] = [join(scratch, 'program'), join(scratch, 'older')];
+  await runOk('cp', ['-a', sources, older]);
+  const help = join(older, 'cli/help-text.ts');
+  fs.appendFileSync(help, "console.log('the older copy');\n");
+  await runOk('cp', ['-a', sources, program]);
+  // The bundle of another user's folder is in the cache, where it stays when the folder moves.
+  for (const folder of [program, older]) fs.chownSync(folder, nobody, nobody);
+  const env = { XDG_CACHE_HOME: join(scratch, 'cache'), PILEUS_JOIN: '' };
+  const launcher = join(program, 'pileus');
+  await runOk(launcher, ['--version'], { env: { ...env, PILEUS_JOIN: 'now' } });
+  expect((await run('sh', ['-x', launcher, '--help'], { env })).stderr).toContain('cli/main.js');
+  fs.renameSync(program, join(scratch, 'newer'));
+  fs.renameSync(older, program);
+  expect(await runOk(launcher, ['--help'], { env })).toContain('the older copy');
+});

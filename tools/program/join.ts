@@ -125,11 +125,20 @@ async function addLight(folder: string, graph: SourceGraph): Promise<void> {
   const heavy = [...commands.keys()].filter((name) => !plan.sources.has(name));
   fs.writeFileSync(join(folder, 'heavy'), `${heavy.join(' ')}\n`);
   fs.mkdirSync(join(folder, 'sources'));
-  const write = (name: string, files: readonly string[]) =>
-    fs.writeFileSync(join(folder, 'sources', name), graph.listOf(files));
+  const write = (name: string, files: readonly string[]) => {
+    const paths = graph.listOf(files);
+    fs.writeFileSync(join(folder, 'sources', name), paths.join('\n'));
+    fs.writeFileSync(join(folder, 'sources', `${name}.times`), paths.map(changeTimeOf).join(''));
+  };
   write('all', graph.reachedFrom(entries, 'ever'));
   write('help', plan.declarations);
   for (const [name, files] of plan.sources) write(name, [...plan.declarations, ...files]);
+}
+
+/** As `find -printf '%C@ '` prints it. */
+function changeTimeOf(path: string): string {
+  const { ctimeNs } = fs.lstatSync(join(root, path), { bigint: true });
+  return `${String(ctimeNs).replace(/\d{9}$/, '.$&')}0 `;
 }
 
 async function bundle(starts: readonly string[], outdir: string, plugins: readonly Plugin[]) {

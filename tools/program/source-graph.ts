@@ -1,4 +1,4 @@
-/** Which sources a command can load. The launcher compares their times with that of the bundle. */
+/** Which sources a command can load. The launcher compares their times with those in the bundle. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Metafile } from 'esbuild';
@@ -32,12 +32,12 @@ export class SourceGraph {
   }
 
   /** With their folders, since one that is moved into place keeps the times of its files. */
-  listOf(files: readonly string[]): string {
+  listOf(files: readonly string[]): string[] {
     const present = buildFiles.filter((name) => fs.existsSync(join(this.root, name)));
     const paths = new Set([...present, ...files]);
     for (const name of fs.readdirSync(import.meta.dirname)) paths.add(`tools/program/${name}`);
     for (const path of paths) if (path.includes('/')) paths.add(dirname(path));
-    return [...paths].join('\n');
+    return [...paths];
   }
 }
 
