@@ -124,3 +124,15 @@ test('runs no bundle of the folder that an older copy has replaced', async () =>
   fs.renameSync(older, program);
   expect(await runOk(launcher, ['--help'], { env })).toContain('the older copy');
 });
+
+test('keeps the installed Node.js where libatomic is missing for the next one', async () => {
+  const place = fs.mkdtempSync(join(scratch, 'launcher-'));
+  fs.copyFileSync(join(root, 'pileus'), join(place, 'pileus'));
+  fs.writeFileSync(join(place, '.node-version'), '99.0.0\n');
+  fs.writeFileSync(join(place, 'npm'), '#!/bin/sh\necho npm ran >&2\n', { mode: 0o755 });
+  const script = `for copy in $(ldconfig -p | sed -n 's/.*libatomic.so.1 .*=> //p'); do mount --bind /dev/null $copy; done
+    exec sh ./pileus --version`;
+  const env = { PATH: `${place}:${process.env.PATH}`, PILEUS_INSTALLS: 'no' };
+  const { stderr } = await run('unshare', ['--mount', 'sh', '-ec', script], { cwd: place, env });
+  expect(stderr).toMatch(/^pileus: libatomic is missing: install .*\n$/);
+});
