@@ -87,11 +87,11 @@ export async function* packFolder(
 
 async function writeEntries(tar: Pack, files: readonly PackedFile[]): Promise<void> {
   for (const { name, path } of files) {
-    const file = await fs.promises.open(path);
+    await using file = await fs.promises.open(path);
     const { size } = await file.stat();
     const entry = tar.entry({ name, size, mode: 0o600, mtime: new Date(0) });
     const content = size === 0 ? Readable.from([]) : file.createReadStream({ end: size - 1 });
-    await pipeline(content, entry).finally(() => file.close());
+    await pipeline(content, entry);
   }
   tar.finalize();
 }
