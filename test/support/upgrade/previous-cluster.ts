@@ -19,11 +19,11 @@ const makeOrigin = `git init -q --bare -b main origin; export GIT_DIR=$PWD/origi
   git --work-tree="$ROOT" add -A "$ROOT"
   git update-ref refs/heads/main $(git -c user.name=test -c user.email=test@example.com commit-tree $(git write-tree) -p ${previousRelease} -m next)`;
 
-/** It shares this clone's packages. With the lock file's original time, it installs none. */
+/** It shares this clone's packages, by the lock file's original time, but has its own Node.js. */
 const makeClone = `git clone -q --shared --no-checkout origin "$NAME"; cd "$NAME"
   git sparse-checkout set --no-cone '/*' '!/test' '!/docs'; git reset -q --hard ${previousRelease}
   git update-ref refs/remotes/origin/main HEAD
-  mkdir .runtime; ln -s "$ROOT/node_modules" .; ln -s "$ROOT/.runtime/node_modules" .runtime/
+  ln -s "$ROOT/node_modules" .
   printf '#!/bin/sh\\ntouch -r %s package-lock.json\\n' "$ROOT/package-lock.json" >.git/hooks/post-merge
   chmod +x .git/hooks/post-merge; .git/hooks/post-merge
   PILEUS_JOIN=now ./pileus --version`;
