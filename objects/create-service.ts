@@ -103,7 +103,6 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     maps: shardMaps,
     fences,
     invalidations,
-    sole,
     clock,
     random,
     log,

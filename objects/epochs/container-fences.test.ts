@@ -283,7 +283,7 @@ test('a change of a container or account reaches the caches of members before it
   expect((await stale.accounts.peek('a')).metadata).toEqual(metadata);
 });
 
-test('a sole coordinator writes no epochs, and fences once another API node may run', async () => {
+test('a sole coordinator sets no container epoch, and fences once another API node may run', async () => {
   const { world, one, stale, set, ref, put } = await open({ soleCoordinator: true });
   await set('enabled');
   expect((await ref(one)).container.epoch).toBeUndefined();

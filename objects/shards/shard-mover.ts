@@ -9,7 +9,6 @@
 
 import { assert, type Clock, type Logger, unlessLate } from '#common';
 import type { Tables } from '#quorum';
-import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import type { CacheInvalidations } from '../epochs/cache-invalidations.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
@@ -34,7 +33,6 @@ export interface MoverParts {
   readonly log: Logger;
   readonly fences: ContainerFences;
   readonly invalidations: CacheInvalidations;
-  readonly sole: SoleCoordinator;
   readonly mapLifeMs: number;
   /** Marks the container's row as sharded. False if the container no longer exists. */
   readonly mark: (row: ShardRow) => Promise<boolean>;
@@ -113,10 +111,8 @@ export class ShardMover {
 
   private noteFence(map: ShardMap): ShardMap {
     const fenced = { ...map, fencedSince: map.fencedSince ?? map.epoch };
-    // A sole coordinator has one clock, so its rows need no epochs.
-    return map.move !== undefined || this.parts.sole.isActive
-      ? fenced
-      : { ...fenced, rowEpochs: true };
+    // Needed even with one clock, because repair can give a row of an old shard a new time.
+    return map.move === undefined ? { ...fenced, rowEpochs: true } : fenced;
   }
 
   /** If the container no longer exists, deletes its map and returns false. */
