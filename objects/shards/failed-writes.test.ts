@@ -62,3 +62,31 @@ test.each([true, false])(
     expect(await world.run(read())).toBe('acknowledged');
   },
 );
+
+test.each([
+  ['read', 'ok'],
+  ['read', 'full'],
+  ['listing', 'ok'],
+  ['listing', 'full'],
+] as const)('a deletion that a %s has shown stays, on %s devices', async (way, state) => {
+  const { world, cluster, service, ref, put, read, fail, reshard } = await open();
+  await world.run(put('old'));
+  await fail(() => service.objects.delete(ref));
+  const list = async () => (await service.containers.list(ref.container, { limit: 9 })).entries;
+  const carry = cluster.tables.carry.bind(cluster.tables);
+  let looks = 0;
+  cluster.tables.carry = async (request) => {
+    const page = await carry(request);
+    if (looks++ > 0) return page;
+    world.device(0).faults.down = false;
+    world.device(2).faults.down = true;
+    for (const { memory } of world.devices) memory.setState(state);
+    if (way === 'listing') expect(await list()).toEqual([]);
+    else await expect(read()).rejects.toThrow(withCode('object-missing'));
+    for (const { memory } of world.devices) memory.setState('ok');
+    return page;
+  };
+  await reshard();
+  expect(looks).toBeGreaterThan(0);
+  expect(await world.run(list())).toEqual([]);
+});

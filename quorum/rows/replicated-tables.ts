@@ -187,15 +187,17 @@ export class ReplicatedTables implements Tables {
       return page.isEmpty && spread?.leaving === undefined ? { rows: [], more: false } : page;
     };
     if (spread === undefined) return listRows(scan, hash, request);
-    return listRows((one) => scanShards(scan, hasher, spread, one), hash, request);
+    const read: RowMover['read'] = (way, body) => epochs.within(() => this.mover.read(way, body));
+    return listRows((one) => scanShards({ scan, hasher, read }, spread, one), hash, request);
   }
 
   async carry(request: MoveRowsRequest): Promise<MovedRowsPage> {
     const { epochs, hasher } = this.core;
     const scan = (one: ScanRequest) => this.scan.page(one);
+    const parts = { scan, hasher, read: this.mover.read.bind(this.mover) };
     const spread = { partitions: request.leaving };
     return epochs.within(() =>
-      moveRows((one) => scanShards(scan, hasher, spread, one), this.core, this.mover, request),
+      moveRows((one) => scanShards(parts, spread, one), this.core, this.mover, request),
     );
   }
 

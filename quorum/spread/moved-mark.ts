@@ -4,12 +4,18 @@
  * writers with the same ballot write the same row.
  */
 import { Failure } from '#common';
-import type { Row, RowKey, Version } from '#wire';
+import { compareVersions, type Row, type RowKey, type Version } from '#wire';
 
 export const movedCoordinator = 0xffffffff;
 
 export function isMoved(row: Row | undefined): boolean {
   return row?.deleted === true && row.version.coordinator === movedCoordinator;
+}
+
+/** Whether the old shard has a newer value than the copy in the new one. */
+export function isOutdatedCopy(copy: Row | undefined, old: Row | undefined): boolean {
+  if (copy === undefined || old === undefined || isMoved(old)) return false;
+  return compareVersions(copy.version, old.version) < 0;
 }
 
 export function movedBallot(version: Version): Version {

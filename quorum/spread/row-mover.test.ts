@@ -177,6 +177,29 @@ test('a copy that the new shard refuses does not hide a write to the old one', a
   expect(sealed).toMatchObject({ reason: { kind: 'busy', code: 'row-promised' } });
 });
 
+test.each([true, false])('a read repeats an outdated copy (with body: %s)', async (body) => {
+  const world = new TestReplicas({ replicas: 3, devices: 3 });
+  const cluster = world.cluster();
+  const rowOf = (text: string) => ({ meta: Buffer.from(text), bytes: 0, body: Buffer.from(text) });
+  const { version } = await world.run(cluster.tables.put(ref, rowOf('old')));
+  await world.device(0).memory.acceptRow({
+    key: keyOf(new KeyHasher(salt), ref),
+    version: { ...version, timeUs: version.timeUs + 1 },
+    deleted: false,
+    ...rowOf('failed'),
+  });
+  world.device(0).faults.down = true;
+  await world.run(carryAll(cluster));
+  world.device(0).faults.down = false;
+  world.device(2).faults.down = true;
+  for (const { memory } of world.devices) memory.setState('full');
+  const { tables } = world.cluster();
+  const moving = await world.run(tables.get({ ...ref, ...steps[3] }, { body }));
+  expect(moving?.meta.toString()).toBe('failed');
+  const moved = await world.run(tables.get({ ...ref, ...steps[4] }, { body: true }));
+  expect(moved).toMatchObject(rowOf('failed'));
+});
+
 test('a shard that rows move to gets no bound of promises', async () => {
   const world = new TestReplicas({ replicas: 1, devices: 1 });
   const { tables } = world.cluster();

@@ -7,6 +7,9 @@
  * 1. The old row is copied under its own version, which loses to anything newer. A crash here is
  *    harmless.
  * 2. The old row is marked by compare-and-set if it is unchanged. Otherwise the copy is repeated.
+ *
+ * A failed write on a minority can replace the marker, after the move has passed the row. A read
+ * that finds an outdated copy therefore repeats the copy, or later reads would go back to it.
  */
 import { Failure, isFailure, type KeyedLocks } from '#common';
 import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
@@ -31,7 +34,7 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
-import { isMoved, movedBallot } from './moved-mark.ts';
+import { isMoved, isOutdatedCopy, movedBallot } from './moved-mark.ts';
 
 export interface RowMoverParts {
   readonly core: Core;
@@ -60,12 +63,18 @@ export class RowMover {
     this.parts = parts;
   }
 
-  async read({ from, to, step }: MovingRowKeys, body: boolean): Promise<Row | undefined> {
+  async read(way: MovingRowKeys, body: boolean): Promise<Row | undefined> {
+    const { from, to, step } = way;
     const { reader } = this.parts;
     const before = await reader.read(from, body);
     if (step === 'detect' && !isMoved(before)) return before;
     const now = await reader.read(to, body);
-    return isMoved(before) ? now : newestOf([before, now]);
+    if (!isOutdatedCopy(now, before)) return isMoved(before) ? now : newestOf([before, now]);
+    const whole = body ? before : await reader.read(from, true);
+    if (whole === undefined) return before;
+    // A read waits for this copy, so it may use the reserve.
+    const isCopied = isMoved(whole) || (await this.bring(way, whole, true));
+    return isCopied ? reader.read(to, body) : before;
   }
 
   async write(

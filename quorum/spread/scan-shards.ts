@@ -3,19 +3,29 @@
  * and the page ends with the shortest reply.
  *
  * During resharding the old shards are scanned first, so a row that moves in between is seen twice
- * and returned once.
+ * and returned once. A row whose copy is outdated is read by itself, which repeats the copy.
  */
-import { compareUtf8 } from '#common';
+import { compareUtf8, inParallel } from '#common';
 import { compareVersions, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { KeyHasher } from '../key-hash.ts';
 import type { ScanPages } from '../rows/listing.ts';
 import type { QuorumPage } from '../rows/quorum-scan.ts';
 import type { ListedShards } from '../tables.ts';
-import { isMoved } from './moved-mark.ts';
+import { isMoved, isOutdatedCopy } from './moved-mark.ts';
+import type { RowMover } from './row-mover.ts';
+
+export interface ShardScanParts {
+  readonly scan: ScanPages;
+  readonly hasher: KeyHasher;
+  readonly read: RowMover['read'];
+}
+
+type ShardPage = QuorumPage & { readonly partition: string };
+
+const readsAtOnceMax = 16;
 
 export async function scanShards(
-  scan: ScanPages,
-  hasher: KeyHasher,
+  { scan, hasher, read }: ShardScanParts,
   spread: ListedShards,
   request: ScanRequest,
 ): Promise<QuorumPage> {
@@ -23,9 +33,10 @@ export async function scanShards(
     const limit = shareOf(range.limit, partitions.length);
     const { table } = range;
     return Promise.all(
-      partitions.map((partition) =>
-        scan({ ...range, partition, hash: hasher.ofPartition(table, partition), limit }),
-      ),
+      partitions.map(async (partition): Promise<ShardPage> => {
+        const hash = hasher.ofPartition(table, partition);
+        return { ...(await scan({ ...range, partition, hash, limit })), partition };
+      }),
     );
   };
   const { leaving } = spread;
@@ -37,7 +48,33 @@ export async function scanShards(
   const counts = now.flatMap(({ omitted }) => omitted ?? []);
   const omitted = counts.length === 0 ? undefined : counts.reduce((a, b) => a + b);
   const isDisputed = now.some((page) => page.isDisputed);
-  return { ...joinPages(before.concat(now), request.reverse === true), omitted, isDisputed };
+  const page = { ...joinPages(before.concat(now), request.reverse === true), omitted, isDisputed };
+  const outdated = outdatedCopies(before, now);
+  if (outdated.length === 0) return page;
+  const { table, fence } = request;
+  const current = new Map<string, Row | undefined>();
+  await inParallel(outdated, readsAtOnceMax, async ({ sort, from, to }) => {
+    const keyAt = (partition: string) => {
+      return { table, partition, sort, hash: hasher.ofPartition(table, partition), fence };
+    };
+    // A listing does not know the step, and `seal` assumes least about the other processes.
+    current.set(sort, await read({ from: keyAt(from), to: keyAt(to), step: 'seal' }, false));
+  });
+  return { ...page, rows: page.rows.map((row) => current.get(row.sort) ?? row) };
+}
+
+function outdatedCopies(before: readonly ShardPage[], now: readonly ShardPage[]) {
+  if (before.length === 0) return [];
+  const old = new Map<string, { readonly row: Row; readonly from: string }>();
+  for (const { rows, partition } of before)
+    for (const row of rows) old.set(row.sort, { row, from: partition });
+  return now.flatMap(({ rows, partition }) =>
+    rows.flatMap((copy) => {
+      const found = old.get(copy.sort);
+      if (found === undefined || !isOutdatedCopy(copy, found.row)) return [];
+      return [{ sort: copy.sort, from: found.from, to: partition }];
+    }),
+  );
 }
 
 /** Names are hashed, so a shard rarely exceeds its share by three standard deviations. */
