@@ -23,12 +23,14 @@ export class StrandedClients {
   /** Each member's last report of any connection. */
   private readonly reported = new Map<string, Uint8Array>();
 
+  /** What this member had when it last stepped down, since it may be the next holder too. */
+  private dropped: Uint8Array | undefined;
+  private readonly own: () => Iterable<ClientConnection>;
+
   constructor(reports: Pick<HeartbeatReports, 'add'>, own: () => Iterable<ClientConnection>) {
+    this.own = own;
     reports.add<Uint8Array | undefined>('virtual-ip-clients', {
-      write: () => {
-        const records = Array.from(own(), recordOf);
-        return records.length === 0 ? undefined : Buffer.concat(records);
-      },
+      write: () => this.ownRecords(),
       read: (member, report) => {
         // A holder that steps down reports none, but its resets may have come too late.
         if (report !== undefined) this.reported.set(member, Buffer.from(report));
@@ -36,12 +38,22 @@ export class StrandedClients {
     });
   }
 
+  /** Call it before this member drops its connections. */
+  rememberOwn(): void {
+    this.dropped = this.ownRecords() ?? this.dropped;
+  }
+
   /** IPv4 packets from `address`. They do not disturb a connection that is alive. */
   tickleAcks(address: string): Buffer[] {
-    const records = Buffer.concat([...this.reported.values()]);
+    const records = Buffer.concat([...this.reported.values(), this.dropped ?? Buffer.alloc(0)]);
     return Array.from({ length: Math.floor(records.length / recordBytes) }, (_, at) =>
       records.subarray(at * recordBytes, (at + 1) * recordBytes),
     ).flatMap((record) => numberPairs.map((numbers) => tickleAck(address, record, numbers)));
+  }
+
+  private ownRecords(): Buffer | undefined {
+    const records = Array.from(this.own(), recordOf);
+    return records.length === 0 ? undefined : Buffer.concat(records);
   }
 }
 

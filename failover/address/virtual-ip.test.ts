@@ -93,6 +93,16 @@ test('the next holder also tickles the clients of one that has stepped down', as
   expect(sent[0]).toMatch(/^b .*0a0000071f989c40/);
 });
 
+test('a holder that takes the address back tickles its own earlier clients', async () => {
+  const { unfit, holdersAfter, sent } = cluster();
+  await holdersAfter(5_000);
+  for (const name of ['a', 'b', 'c']) unfit.add(name);
+  expect(await holdersAfter(5_000)).toEqual([]);
+  unfit.clear();
+  expect(await holdersAfter(5_000)).toEqual(['a']);
+  expect(sent[0]).toMatch(/^a .*0a0000071f989c40/);
+});
+
 test('a holder listens for as long as it has the address, so that no client is refused', async () => {
   const { unfit, holdersAfter, steps } = cluster();
   await holdersAfter(5_000);

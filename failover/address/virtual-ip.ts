@@ -120,6 +120,7 @@ export class VirtualIp {
 
   private async withdraw(): Promise<void> {
     this.lease.isCandidate = false;
+    this.stranded.rememberOwn();
     const { listeners } = this;
     this.listeners = undefined;
     listeners?.disconnect();
