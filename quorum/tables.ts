@@ -11,11 +11,6 @@ export interface RowRef {
   readonly fence?: Fence | undefined;
   /** The minimum epoch of written versions. A write adopts the row's epoch if that is higher. */
   readonly epoch?: number | undefined;
-  /**
-   * Saves `update` a sync, by a bound of promises (storage-node/store/rows/DESIGN.md). Only for a
-   * partition key whose every write has a new version: after a crash, a bound refuses old ones.
-   */
-  readonly mayBound?: boolean | undefined;
 }
 
 /**

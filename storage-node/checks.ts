@@ -16,7 +16,6 @@ import {
   type Version,
 } from '#wire';
 import { badRequest } from './failures.ts';
-import { firstFenceScope } from './index/keys.ts';
 
 export const partitionBytesMax = 1024;
 export const sortBytesMax = 2048;
@@ -104,8 +103,6 @@ export function checkBlobKey(key: BlobKey): void {
 
 export function checkFence(fence: Fence): void {
   checkText(fence.scope, fenceScopeBytesMax, 'scope');
-  if (fence.scope < firstFenceScope)
-    throw badRequest("A fence's scope must not be empty or start with NUL", { name: 'scope' });
   checkCount(fence.epoch, 'epoch');
 }
 

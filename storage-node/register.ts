@@ -72,7 +72,6 @@ export function decidePurge(
   return Math.max(deleted ? version.timeUs : 0, promised?.timeUs ?? 0);
 }
 
-/** `a`, unless `b` is newer. */
-export function newer(a: Version, b: Version | undefined): Version {
+function newer(a: Version, b: Version | undefined): Version {
   return b === undefined || compareVersions(a, b) >= 0 ? a : b;
 }

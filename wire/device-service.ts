@@ -31,8 +31,6 @@ export interface RowKey {
   readonly hash: number;
   /** Not part of the key. The call fails as row-fenced if the scope has a higher epoch. */
   readonly fence?: Fence | undefined;
-  /** Not part of the key. A prepare's promise may be logged as a bound on the partition key. */
-  readonly mayBound?: boolean | undefined;
 }
 
 export interface Row {

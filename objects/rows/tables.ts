@@ -23,7 +23,7 @@ export function accountRef(account: string): RowRef {
 }
 
 export function containerRef(account: string, name: string): RowRef {
-  return { table: containerTable, partition: account, sort: name, mayBound: true };
+  return { table: containerTable, partition: account, sort: name };
 }
 
 /** A row of the global registry of bucket names. */
@@ -33,10 +33,7 @@ export function nameRef(name: string): RowRef {
 
 /** Object rows are addressed by their container's ID; `shards/` maps that to partition keys. */
 export function objectRef(container: Container, name: string): RowRef {
-  // In other containers, a handoff may yet return a write with an old version.
-  const mayBound = container.strictOnly;
-  const epoch = rowEpochOf(container);
-  return { table: objectTable, partition: container.id, sort: name, epoch, mayBound };
+  return { table: objectTable, partition: container.id, sort: name, epoch: rowEpochOf(container) };
 }
 
 /** A noncurrent version or delete marker. Those of one name sort together, newest first. */
@@ -53,8 +50,8 @@ export function uploadRef(container: Container, name: string, uploadId: string):
   return uploadOf(objectRef(container, name), uploadId);
 }
 
-export function uploadOf({ partition, sort, mayBound }: RowRef, uploadId: string): RowRef {
-  return { table: uploadTable, partition, sort: uploadSort(sort, uploadId), mayBound };
+export function uploadOf({ partition, sort }: RowRef, uploadId: string): RowRef {
+  return { table: uploadTable, partition, sort: uploadSort(sort, uploadId) };
 }
 
 export function partRef(uploadId: string, number: number): RowRef {

@@ -1,8 +1,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Container } from '../containers/container-service.ts';
-import { objectRef, versionRef } from '../rows/tables.ts';
 import {
   decodeShardRow,
   encodeShardRow,
@@ -83,18 +81,6 @@ describe('a shard map', () => {
       partition: place('object', 'n').partition,
       passage: place('object', 'n').passage,
     });
-  });
-
-  test('allows no bound of promises where rows with old versions may still arrive', () => {
-    const earlier = { id: 'id' } as Container;
-    const strict: Container = { ...earlier, strictOnly: true };
-    const refs = [
-      locateRow(objectRef(strict, 'm'), unshardedMap),
-      locateRow(objectRef(strict, 'm'), moving.map),
-      locateRow(objectRef(earlier, 'm'), unshardedMap),
-      locateRow(versionRef(strict, 'm', 'f00'), unshardedMap),
-    ];
-    expect(refs.map((ref) => ref.mayBound === true)).toEqual([true, false, false, false]);
   });
 
   test('lists moved rows only in their new shard', () => {

@@ -203,8 +203,7 @@ function hasMoved(move: ShardMove, table: string, sort: string): boolean {
 export function locateRow(ref: RowRef, map: ShardMap, fence?: Fence): RowRef {
   const { now, move } = map;
   if (ref.table === uploadTable) return { ...ref, fence };
-  // A move brings rows with old versions, which a bound would refuse.
-  if (move === undefined) return { ...locateIn(ref, map, now, fence), mayBound: ref.mayBound };
+  if (move === undefined) return locateIn(ref, map, now, fence);
   const to = locateIn(ref, map, move.to, fence);
   if (hasMoved(move, ref.table, ref.sort)) return to;
   const passage = { to: to.partition, step: move.step, epoch: to.epoch };

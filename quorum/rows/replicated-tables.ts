@@ -1,5 +1,5 @@
 /** Implements `Tables` with quorums of replicas. */
-import { assert, Failure, KeyedLocks } from '#common';
+import { Failure, KeyedLocks } from '#common';
 import {
   epochOf,
   type Fence,
@@ -109,7 +109,6 @@ export class ReplicatedTables implements Tables {
   }
 
   async putAt(ref: RowRef, value: RowValue | undefined, options: PutAtOptions): Promise<boolean> {
-    assert(ref.mayBound !== true, 'a bound of promises would refuse an old version');
     if (ref.passage !== undefined) return false;
     const key = keyOf(this.core.hasher, ref);
     return await this.core.epochs.within(() => this.writer.writeAt(key, value, options));
@@ -224,8 +223,7 @@ export class ReplicatedTables implements Tables {
 
   private wayOf(ref: RowRef, { to, step, epoch }: RowMove): MovingRowKeys {
     const { hasher } = this.core;
-    const moved = { ...ref, partition: to, epoch, mayBound: false };
-    return { from: keyOf(hasher, ref), to: keyOf(hasher, moved), step };
+    return { from: keyOf(hasher, ref), to: keyOf(hasher, { ...ref, partition: to, epoch }), step };
   }
 
   private read(key: RowKey, body: boolean): Promise<Row | undefined> {

@@ -25,7 +25,6 @@ export function keyOf(hasher: KeyHasher, ref: RowRef): WriteKey {
     hash: hasher.ofPartition(ref.table, ref.partition),
     fence: ref.fence,
     epoch: ref.epoch,
-    mayBound: ref.mayBound,
   };
 }
 

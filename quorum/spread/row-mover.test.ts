@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { seedsOf } from '../../common/testing/cases.ts';
 import type { Cluster } from '../cluster.ts';
 import { KeyHasher } from '../key-hash.ts';
@@ -200,26 +200,6 @@ test.each([true, false])('a read repeats an outdated copy (with body: %s)', asyn
   expect(moved).toMatchObject(rowOf('failed'));
 });
 
-test('a shard that rows move to gets no bound of promises', async () => {
-  const world = new TestReplicas({ replicas: 1, devices: 1 });
-  const { tables } = world.cluster();
-  const prepare = vi.spyOn(world.devices[0]?.service ?? expect.unreachable(), 'prepareRow');
-  const row = { meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0) };
-  const bounded = [];
-  for (const step of steps) {
-    await world.run(tables.update({ ...ref, ...step, mayBound: true }, () => row));
-    const [{ partition, mayBound }] = prepare.mock.lastCall ?? expect.unreachable();
-    bounded.push([partition, mayBound]);
-  }
-  expect(bounded).toEqual([
-    [ref.partition, true],
-    [ref.partition, true],
-    ['q', false],
-    ['q', false],
-    ['q', true],
-  ]);
-});
-
 test('a tombstone has the same version in the old and the new shard', async () => {
   const world = new TestReplicas({ replicas: 3, devices: 3 });
   const { tables } = world.cluster();
@@ -279,11 +259,4 @@ test('no row moves to a quorum of devices that are nearly full', async () => {
   setFree(1, 2 ** 30);
   await world.run(carryAll(cluster));
   expect(await moved()).toBe(1);
-});
-
-test('a reference that allows a bound takes no write with a chosen version', async () => {
-  const { tables } = new TestReplicas({ replicas: 1, devices: 1 }).cluster();
-  const old = { version: { timeUs: 1, coordinator: 1 } };
-  const written = tables.putAt({ ...ref, mayBound: true }, undefined, old);
-  await expect(written).rejects.toMatchObject({ kind: 'bug' });
 });

@@ -9,7 +9,6 @@ export type PackedRef = readonly [
   epoch: number | undefined,
   fenceScope: string | undefined,
   fenceEpoch: number,
-  mayBound: boolean | undefined,
   passage?: RowMove,
 ];
 
@@ -23,25 +22,15 @@ export type PackedRow = readonly [
   body: Buffer | undefined,
 ];
 
-export function packRef(ref: RowRef): PackedRef {
-  const { table, partition, sort, epoch, fence, mayBound, passage } = ref;
-  const packed = [
-    table,
-    partition,
-    sort,
-    epoch,
-    fence?.scope,
-    fence?.epoch ?? 0,
-    mayBound,
-  ] as const;
+export function packRef({ table, partition, sort, epoch, fence, passage }: RowRef): PackedRef {
+  const packed = [table, partition, sort, epoch, fence?.scope, fence?.epoch ?? 0] as const;
   return passage === undefined ? packed : [...packed, passage];
 }
 
 export function unpackRef(ref: PackedRef): RowRef {
   const fence = ref[4] === undefined ? undefined : { scope: ref[4], epoch: ref[5] };
-  const [table, partition, sort, epoch] = ref;
-  const plain = { table, partition, sort, fence, epoch, mayBound: ref[6] };
-  return ref[7] === undefined ? plain : { ...plain, passage: ref[7] };
+  const plain = { table: ref[0], partition: ref[1], sort: ref[2], fence, epoch: ref[3] };
+  return ref[6] === undefined ? plain : { ...plain, passage: ref[6] };
 }
 
 export function packVersion(version: Version): PackedVersion {

@@ -103,16 +103,3 @@ export async function fillGoldenFeed(device: DeviceService): Promise<string | un
   await device.acceptRow(goldenFeedRow);
   return feed?.cursor;
 }
-
-/** A promise that only its bound records. The store's clock is that of a new `VirtualClock`. */
-export const goldenBound = {
-  key: { ...key('promised'), partition: 'böund' },
-  ballot: { timeUs: 1_700_000_000_000_009, coordinator: 7, epoch: 3 },
-  floor: { timeUs: 1_700_000_002_000_000, coordinator: 0, epoch: 3 },
-};
-
-export async function fillGoldenBound(device: DeviceService): Promise<void> {
-  // The first promise of a partition key is logged.
-  for (const sort of ['first', goldenBound.key.sort])
-    await device.prepareRow({ ...goldenBound.key, sort, mayBound: true }, goldenBound.ballot);
-}

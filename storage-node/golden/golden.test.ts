@@ -18,7 +18,6 @@ import { openWithWorkers } from '../testing/open-workers.ts';
 import {
   fillGoldenSlices,
   goldenBlobs,
-  goldenBound,
   goldenDeleted,
   goldenEpochBallot,
   goldenEpochRow,
@@ -171,16 +170,6 @@ test.each(['its index', 'no index'])('device-6 has a change feed, with %s', asyn
     with_ === 'its index' ? { hasGap: false, changes: [{ key, version }] } : { hasGap: true },
   );
   await close();
-});
-
-test.each(['its index', 'no index'])('device-7 has a bound of promises, with %s', async (with_) => {
-  const index = with_ === 'its index' ? await loadIndex(folderOf('device-7')) : new MemoryIndex();
-  const { key, ballot, floor } = goldenBound;
-  const clock = new VirtualClock(floor.timeUs);
-  const device = await openDevice({ ...(await around('device-7')), index, clock });
-  await expectGolden(device, 'device-7');
-  expect(await device.prepareRow(key, ballot)).toEqual({ outcome: 'superseded', by: floor });
-  await device.close();
 });
 
 test('a blob file of version 2 has the whole ID of its fragment', async () => {

@@ -1,6 +1,6 @@
 /**
  * Writes a golden device of the current format, once per version. Only store 0's index is kept.
- * Usage: `node storage-node/golden/write-golden.ts device-7 WORKERS`.
+ * Usage: `node storage-node/golden/write-golden.ts device-6 WORKERS`.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -15,44 +15,25 @@ import {
 } from '#common';
 import { MemoryIndex } from '../index/memory-index.ts';
 import { openWithWorkers } from '../testing/open-workers.ts';
-import {
-  fillGolden,
-  fillGoldenBound,
-  fillGoldenFeed,
-  fillGoldenSlices,
-  goldenSettings,
-} from './golden-content.ts';
+import { fillGolden, fillGoldenFeed, fillGoldenSlices, goldenSettings } from './golden-content.ts';
 
 const [name, workers = '2'] = process.argv.slice(2);
 if (name === undefined || !/^device-\d+$/.test(name)) throw new Error('name a folder: device-N');
 const target = join(import.meta.dirname, name);
-const clock = new VirtualClock();
-
-function open(disk: MemoryDisk, index: MemoryIndex) {
-  return openWithWorkers({
-    threads: memoryThreads(Number(workers)),
-    hasPeers: false,
-    folder: '/device',
-    settings: goldenSettings,
-    random: seededRandom(1),
-    log: silentLogger,
-    metrics: createMetrics(),
-    clock,
-    disk,
-    indexOf: (store) => (store === 0 ? index : new MemoryIndex()),
-  });
-}
-
-// Only a crash leaves a bound of promises.
-const crashed = new MemoryDisk();
-const first = await open(crashed, new MemoryIndex());
-for (const view of first.views.slice(0, 1)) await fillGoldenBound(view);
-const disk = crashed.survivors();
-await first.close();
-await clock.advance(2000);
-
+const disk = new MemoryDisk();
 const index = new MemoryIndex();
-const { views, close } = await open(disk, index);
+const { views, close } = await openWithWorkers({
+  threads: memoryThreads(Number(workers)),
+  hasPeers: false,
+  folder: '/device',
+  settings: goldenSettings,
+  random: seededRandom(1),
+  log: silentLogger,
+  metrics: createMetrics(),
+  clock: new VirtualClock(),
+  disk,
+  indexOf: (store) => (store === 0 ? index : new MemoryIndex()),
+});
 const [device] = views;
 if (device === undefined) throw new Error('there is no worker');
 await fillGolden(device);

@@ -74,13 +74,6 @@ export function blobKeyOf(text: string): BlobKey {
   return { hash: Number.parseInt(text.slice(1, 9), 16), id: text.slice(9) };
 }
 
-/**
- * The scopes below this are a store's bounds of promises, which no caller can raise or list. Their
- * entries are fences, so that compaction, the scrub and a rebuild of the index keep them.
- */
-export const firstFenceScope = '\u0001';
-export const boundScopePrefix = '\u0000';
-
 export function fenceKey(scope: string): string {
   return `e${scope}`;
 }

@@ -102,8 +102,6 @@ export class Committer {
   sinceCheckpointBytes = 0;
   /** Counts the failures that discarded changes. */
   refusals = 0;
-  /** True from a failure until the next log write: a crash could bring the failed records back. */
-  hasFailedRecords = false;
   /** Counts the groups that have ended. */
   commits = 0;
   /** Called after each group. */
@@ -239,10 +237,7 @@ export class Committer {
       if (loading !== undefined) await loading;
       if (group.rolls) await this.options.log.roll();
       start = this.options.log.position;
-      if (group.used > 0) {
-        start = await this.options.log.append(group.buffer);
-        this.hasFailedRecords = false;
-      }
+      if (group.used > 0) start = await this.options.log.append(group.buffer);
     } catch (error) {
       this.refuse(group, error);
       throw error;
@@ -301,7 +296,6 @@ export class Committer {
 
   private refuse(failed: Group, error: unknown): void {
     this.refusals += 1;
-    this.hasFailedRecords = true;
     const behind = this.waiting;
     this.waiting = [];
     this.waitingBytes = 0;

@@ -19,7 +19,6 @@ import {
   aggregateKey,
   blobKeyOf,
   fenceKey,
-  firstFenceScope,
   hashFloor,
   nameOfAggregate,
   partitionPrefix,
@@ -199,9 +198,8 @@ export class DeviceScans {
   }
 
   private async fences({ after, limit }: RequestOf<'fences'>): Promise<DeviceScanReply> {
-    const afterFrom = after !== undefined && after >= firstFenceScope;
-    const from = fenceKey(afterFrom ? after : firstFenceScope);
-    const range = { from, afterFrom, until: 'f', limit };
+    const from = fenceKey(after ?? '');
+    const range = { from, afterFrom: after !== undefined, until: 'f', limit };
     const { entries } = await this.parts.index.scan(range);
     const fences = entries.map(([name, text]) => ({
       scope: name.slice(1),

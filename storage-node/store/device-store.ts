@@ -158,7 +158,7 @@ export class DiskDevice implements DeviceStore {
       pacer.beginWrite();
       try {
         const isRefilling = refill.active;
-        const outcome = await rows.accept(write, isRefilling);
+        const outcome = await rows.accept(write);
         return isRefilling && outcome.outcome === 'ok' ? { ...outcome, refilling: true } : outcome;
       } finally {
         pacer.endWrite();
@@ -395,7 +395,7 @@ export class DiskDevice implements DeviceStore {
   }
 
   private async end(last: () => Promise<void>): Promise<void> {
-    const { space, committer, compaction, index, log, slots, rows } = this.parts;
+    const { space, committer, compaction, index, log, slots } = this.parts;
     if (space.closed) return;
     space.closed = true;
     this.parts.guard.isClosed = true;
@@ -403,7 +403,6 @@ export class DiskDevice implements DeviceStore {
     unwatchDevice(this.metrics, this);
     await Promise.all([this.upkeep.stop(), this.strayJob?.stop()]);
     await compaction.close();
-    await rows.bounds.close();
     await space.close();
     await committer.close();
     try {

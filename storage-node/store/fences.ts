@@ -1,10 +1,9 @@
-/** Fences: the lowest epoch that may still write, per scope. Also stores bounds of promises. */
+/** Fences: the lowest epoch that may still write, per scope. */
 import { assert } from '#common';
 import { type BlobWriteOptions, type Fence, purgeFenceScope, referenceFenceScope } from '#wire';
 import { fenced, referenceLate, rowFenced } from '../failures.ts';
 import type { BufferedIndex } from '../index/buffered-index.ts';
-import type { IndexPage } from '../index/index-store.ts';
-import { boundScopePrefix, fenceKey, firstFenceScope } from '../index/keys.ts';
+import { fenceKey } from '../index/keys.ts';
 import type { Decided } from '../index/lookups.ts';
 import type { LogPosition } from '../log/log.ts';
 import { headBytesOf, padded, type RecordFields, recordTypes } from '../log/record.ts';
@@ -23,7 +22,6 @@ interface FenceState {
 
 /** More scopes than the object service and the active volumes use. */
 const cachedScopesMax = 4_096;
-const boundsPage = 1_000;
 const nothing = Buffer.alloc(0);
 
 function fieldsOf(scope: string, epoch: number): RecordFields {
@@ -46,19 +44,11 @@ function lengthOf(scope: string): number {
   return padded(headBytesOf({ table: '', partition: scope, sort: '' }));
 }
 
-/** Unlike a fence, a bound may decrease, and 0 removes it. */
-export const isBound = (scope: string): boolean => scope.startsWith(boundScopePrefix);
-
-function stateOf(text: string): FenceState {
-  const [epoch = 0, file = 0, offset = 0] = text.split(' ').map(Number);
-  return { epoch, file, offset };
-}
-
 export function fenceRecord(
   scope: string,
   text: string,
 ): LogPosition & { readonly length: number } {
-  const { file, offset } = stateOf(text);
+  const [, file = 0, offset = 0] = text.split(' ').map(Number);
   return { file, offset, length: lengthOf(scope) };
 }
 
@@ -69,8 +59,6 @@ export class Fences {
   /** Caches the current epochs, which saves an index lookup for each fenced request. */
   private readonly epochs = new Map<string, number>();
   private forgotten: number | undefined;
-  /** All bounds, once they are loaded, so that changing one waits for no lookup. */
-  private bounds: Map<string, FenceState> | undefined;
 
   constructor(index: BufferedIndex, ledger: LiveBytes) {
     this.index = index;
@@ -78,27 +66,14 @@ export class Fences {
   }
 
   private current(scope: string): FenceState | undefined {
-    const pending = this.pending.get(scope);
-    return pending === undefined ? this.committed(scope) : pending.entry;
+    return this.pending.get(scope)?.after ?? this.committed(scope);
   }
 
   private committed(scope: string): FenceState | undefined {
-    if (this.bounds !== undefined && isBound(scope)) return this.bounds.get(scope);
     const text = this.index.get(fenceKey(scope));
-    return text === undefined ? undefined : stateOf(text);
-  }
-
-  /** Returns the bounds by scope. Call it after the replay and before any other change. */
-  async loadBounds(): Promise<Map<string, number>> {
-    const bounds = new Map<string, FenceState>();
-    const range = { afterFrom: true, until: fenceKey(firstFenceScope), limit: boundsPage };
-    for (let from: string | undefined = fenceKey(''); from !== undefined;) {
-      const { entries }: IndexPage = await this.index.scan({ ...range, from });
-      for (const [name, text] of entries) bounds.set(name.slice(1), stateOf(text));
-      from = entries.at(-1)?.[0];
-    }
-    this.bounds = bounds;
-    return new Map([...bounds].map(([scope, { epoch }]) => [scope, epoch]));
+    if (text === undefined) return undefined;
+    const [epoch = 0, file = 0, offset = 0] = text.split(' ').map(Number);
+    return { epoch, file, offset };
   }
 
   /** Adds the index keys that `check` and `checkRow` read. */
@@ -161,8 +136,7 @@ export class Fences {
     return await this.index.decide('client', () => [fenceKey(scope)], raise);
   }
 
-  /** For a fence, the caller must have looked up the scope's entry. */
-  append(scope: string, epoch: number, committer: Appender): Promise<void> {
+  private append(scope: string, epoch: number, committer: Appender): Promise<void> {
     const change = this.change(scope, epoch);
     change.done = committer.append(fieldsOf(scope, epoch), () => change);
     return change.done;
@@ -172,9 +146,8 @@ export class Fences {
   change(scope: string, epoch: number): FenceChange {
     const before = this.current(scope);
     // Invariant: a fence never decreases, or a fenced writer would be admitted again.
-    assert(isBound(scope) || (before?.epoch ?? 0) <= epoch, 'a fence does not decrease');
-    const bounds = isBound(scope) ? this.bounds : undefined;
-    const parts = { pending: this.pending, ledger: this.ledger, bounds };
+    assert(before === undefined || before.epoch <= epoch, 'a fence does not decrease');
+    const parts = { pending: this.pending, ledger: this.ledger };
     const change = new FenceChange(scope, before, { epoch, file: 0, offset: 0 }, parts);
     this.pending.set(scope, change);
     this.epochs.delete(scope);
@@ -239,8 +212,6 @@ export class Fences {
 interface FenceParts {
   readonly pending: Map<string, FenceChange>;
   readonly ledger: LiveBytes;
-  /** Receives the committed state of a bound. */
-  readonly bounds: Map<string, FenceState> | undefined;
 }
 
 export class FenceChange implements Effect {
@@ -260,27 +231,16 @@ export class FenceChange implements Effect {
     this.overtaken = parts.pending.get(scope);
   }
 
-  /** Undefined if the change removes a bound. */
-  get entry(): FenceState | undefined {
-    return this.after.epoch === 0 && isBound(this.scope) ? undefined : this.after;
-  }
-
   stage(batch: Map<string, string | undefined>, position: LogPosition): void {
     const { ledger } = this.parts;
     this.after.file = position.file;
     this.after.offset = position.offset;
     if (this.before !== undefined) ledger.dropLive(this.before, lengthOf(this.scope));
-    if (this.entry === undefined) {
-      batch.set(fenceKey(this.scope), undefined);
-      return;
-    }
     ledger.addLive(position, lengthOf(this.scope));
     batch.set(fenceKey(this.scope), `${this.after.epoch} ${position.file} ${position.offset}`);
   }
 
   publish(): void {
-    if (this.entry === undefined) this.parts.bounds?.delete(this.scope);
-    else this.parts.bounds?.set(this.scope, this.after);
     this.settled = true;
     if (this.parts.pending.get(this.scope) === this) this.parts.pending.delete(this.scope);
   }

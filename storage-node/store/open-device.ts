@@ -320,10 +320,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     log,
     heads,
     fences,
-    clock,
     cachedBodyBytesMax: settings.cachedBodyBytesMax,
   });
-  await rows.bounds.open();
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
@@ -394,10 +392,12 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onIndexDamage,
     refill,
   });
-  const stores = { index, log, ledger, committer, slots, strays, space, scans, rows, blobs };
+  const stores = { index, log, ledger, committer, slots, strays, space, scans };
   const parts: DeviceParts = {
     ...stores,
     pacer: new ScanPacer({ clock, pauseMsMax: settings.scanPauseMsMax, scansMax, waitingMax }),
+    rows,
+    blobs,
     fences,
     compaction,
     identity,

@@ -12,7 +12,7 @@ import {
 import type { BlobStates } from './blob-states.ts';
 import { type BlobState, decodeDescriptor } from './blobs/blob-state.ts';
 import type { Effect } from './committer.ts';
-import { type Fences, isBound } from './fences.ts';
+import type { Fences } from './fences.ts';
 import { type NamedKey, PurgeRecord, type Register, type Registers } from './rows/registers.ts';
 import type { RowState } from './rows/row-state.ts';
 import { named } from './rows/same-call.ts';
@@ -69,8 +69,7 @@ function effectOf(parts: ReplayParts, record: ReplayedRecord): Effect | undefine
     case recordTypes.blobDelete:
       return parts.blobStates.change(blobKeyOf(head), undefined, head.length);
     case recordTypes.fence:
-      if (!isBound(head.partition) && parts.fences.epochOf(head.partition) > head.bytes)
-        return undefined;
+      if (parts.fences.epochOf(head.partition) > head.bytes) return undefined;
       return parts.fences.change(head.partition, head.bytes);
     case recordTypes.rowForget:
       return purgeOf(parts.registers, head);

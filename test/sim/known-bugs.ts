@@ -76,20 +76,6 @@ export const bugs: readonly Bug[] = [
     to: 'if (promised === undefined && accepted === undefined && version.timeUs < 0)',
   },
   {
-    name: 'the bound of promises is ignored after a restart',
-    file: 'storage-node/store/rows/promise-bounds.ts',
-    from: 'this.floors.set(aggregate, newer(floor, this.floors.get(aggregate)));',
-    to: '',
-    days: '0.01',
-  },
-  {
-    name: 'the bound of promises is lowered before they are logged',
-    file: 'storage-node/store/rows/promise-bounds.ts',
-    from: 'if (promises.size > 0)',
-    to: 'if (promises.size < 0)',
-    days: '0.01',
-  },
-  {
     name: 'one of three acknowledges a write',
     file: 'quorum/quorum.ts',
     from: '{ majority: 2, blocking: 2 },',

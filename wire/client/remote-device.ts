@@ -132,7 +132,6 @@ export class RemoteDevice implements DeviceService {
         const start = to.begin(frameKind.prepareRow);
         writeKey(to, 1, key);
         writeVersionField(to, 2, ballot);
-        to.bool(3, key.mayBound === true);
         to.end(start);
       },
       asRow,

@@ -121,15 +121,13 @@ export function readReadRow(from: Decoder): { readonly key: RowKey; readonly bod
 export function readPrepare(from: Decoder): { readonly key: RowKey; readonly ballot: Version } {
   let key: RowKey | undefined;
   let ballot = noVersion;
-  let mayBound = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readKey(from.message());
     else if (field === 2) ballot = readVersionField(from.message());
-    else if (field === 3) mayBound = from.bool();
     else from.skip();
   }
   if (key === undefined) throw badMessage('a prepare without key');
-  return { key: mayBound ? { ...key, mayBound } : key, ballot };
+  return { key, ballot };
 }
 
 export function writeRowReply(

@@ -1,5 +1,5 @@
 /** A store's row operations: accept, prepare, read, and copy for compaction. */
-import { type Clock, isFailure } from '#common';
+import { isFailure } from '#common';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -34,7 +34,6 @@ import {
   type RegisterState,
 } from '../../register.ts';
 import type { Fences } from '../fences.ts';
-import { PromiseBounds } from './promise-bounds.ts';
 import {
   decodePromise,
   type NamedKey,
@@ -50,7 +49,6 @@ import { named, recordOf } from './same-call.ts';
 export interface RowsOptions extends RowRecordsOptions {
   readonly heads: RecordHeads;
   readonly fences: Fences;
-  readonly clock: Clock;
 }
 
 const nothing = Buffer.alloc(0);
@@ -59,7 +57,6 @@ const noBody: readonly Buffer[] = [];
 export class Rows {
   readonly records: RowRecords;
   readonly scans: RowScans;
-  readonly bounds: PromiseBounds;
   private readonly options: RowsOptions;
   private readonly registers: Registers;
 
@@ -68,16 +65,13 @@ export class Rows {
     this.registers = options.registers;
     this.records = new RowRecords(options);
     this.scans = new RowScans(options.registers, this.records, options.fences);
-    const logPromise = (at: NamedKey, ballot: Version) => this.logPromise(at, ballot);
-    this.bounds = new PromiseBounds({ ...options, logPromise });
   }
 
-  accept(write: RowWrite, isRefilling: boolean): Promise<AcceptOutcome> {
+  accept(write: RowWrite): Promise<AcceptOutcome> {
     const at = named(write.key);
     // Before any await, so that the other replicas in this thread can share the result.
     const fields = recordOf(write);
-    const accept = () => this.acceptNow(at, write, fields, isRefilling);
-    return this.decideWrite(at, accept, write.heldSinceUs);
+    return this.decideWrite(at, () => this.acceptNow(at, write, fields), write.heldSinceUs);
   }
 
   private decideWrite<T>(
@@ -99,7 +93,6 @@ export class Rows {
     at: NamedKey,
     write: RowWrite,
     fields: RecordFields,
-    isRefilling: boolean,
   ): Promise<AcceptOutcome> {
     this.options.committer.checkSpace();
     // No await from here to the append, so a later fence becomes durable after this row.
@@ -107,11 +100,7 @@ export class Rows {
     this.options.fences.checkReferences(write.heldSinceUs);
     const before = this.registers.currentPastCache(at);
     const pending = this.registers.pending.get(at.name);
-    // A refill cannot wait for a new ballot, whose prepare may need this very store.
-    const state =
-      isRefilling && write.copied === true
-        ? { accepted: before.row?.version, promised: undefined }
-        : this.stateOf(at, before);
+    const state = { accepted: before.row?.version, promised: before.promise?.ballot };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
     if (by !== undefined) return { outcome: 'superseded', by };
     const decision = decideAccept(state, write.version);
@@ -126,9 +115,7 @@ export class Rows {
       isRepeated && before.row?.lost !== true
         ? pending?.done
         : this.write(at, { write, fields }, before, isRepeated ? before.promise : undefined);
-    if (!isRepeated) this.bounds.writing(at, write.version);
     await done;
-    this.bounds.written(at, write.version);
     return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
 
@@ -137,10 +124,6 @@ export class Rows {
     const at = named(key);
     const { row } = await this.registers.decide('client', at, () => this.registers.current(at));
     return row === undefined || row.deleted ? undefined : row.metaLength + row.bodyLength;
-  }
-
-  private stateOf(at: NamedKey, { row, promise }: Register): RegisterState {
-    return { accepted: row?.version, promised: this.bounds.promised(at, promise?.ballot) };
   }
 
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
@@ -218,28 +201,16 @@ export class Rows {
     const before = this.registers.current(at);
     const pending = this.registers.pending.get(at.name);
     if (before.row?.lost === true) throw rowCorrupt(key, 'checksum');
-    const state = this.stateOf(at, before);
+    const state = { accepted: before.row?.version, promised: before.promise?.ballot };
     const by = this.forgottenBefore(state, ballot) ?? decidePrepare(state, ballot);
     if (by !== undefined) {
       await pending?.done;
       return { outcome: 'superseded', by };
     }
-    const kept = key.mayBound === true ? this.bounds.keep(at, ballot) : undefined;
-    await (kept ?? this.writePromise(at, ballot, before.row));
-    // The coordinator counts the returned row as stored here.
-    await pending?.done;
+    const done = this.writePromise(at, ballot, before.row);
+    await done;
     if (before.row === undefined) return { outcome: 'promised', row: undefined };
     return { outcome: 'promised', row: await this.records.withBody(at, before.row) };
-  }
-
-  private async logPromise(at: NamedKey, ballot: Version): Promise<void> {
-    await this.registers.decide('upkeep', at, () => {
-      const { row, promise } = this.registers.currentPastCache(at);
-      const state = { accepted: row?.version, promised: promise?.ballot };
-      return decidePrepare(state, ballot) === undefined
-        ? this.writePromise(at, ballot, row)
-        : this.registers.pending.get(at.name)?.done;
-    });
   }
 
   private writePromise(at: NamedKey, ballot: Version, row: RowState | undefined): Promise<void> {

@@ -152,7 +152,7 @@ export class Client {
     return await record(time, register, what, steps, () => onDoubt(register));
   }
 
-  async put(register: Register, text: string, frees = false): Promise<void> {
+  private async put(register: Register, text: string, frees = false): Promise<void> {
     const apply = () => ({ next: text });
     await this.record(register, `put ${text}`, {
       run: () =>
@@ -222,7 +222,7 @@ export class Client {
     }
   }
 
-  async append(register: Register, frees = false): Promise<void> {
+  private async append(register: Register, frees = false): Promise<void> {
     const { front } = this.parts;
     const more = `+${this.text()}`;
     const longer = (state: Value) => shortened(`${state ?? ''}${more}`);
@@ -259,7 +259,7 @@ export class Client {
     });
   }
 
-  async get(register: Register): Promise<void> {
+  private async get(register: Register): Promise<void> {
     const { front, report } = this.parts;
     const row = await this.record(register, 'get', {
       run: () => front.request(async ({ tables }) => ({ row: await this.read(tables, register) })),

@@ -22,7 +22,7 @@ export class Register {
   }
 
   get ref() {
-    return { table: 'object', partition: this.partition, sort: this.sort, mayBound: true };
+    return { table: 'object', partition: this.partition, sort: this.sort };
   }
 
   get name(): string {

@@ -14,7 +14,6 @@ import { Client } from './clients.ts';
 import { DeletionCheck } from './deletion-check.ts';
 import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
-import { restartAfterPromises } from './forgotten-promises.ts';
 import { whileFull } from './full-disks.ts';
 import { type Machine, machinesOf } from './machine.ts';
 import { Network } from './network.ts';
@@ -113,7 +112,6 @@ class Simulation {
   private readonly checks: Checks;
   private readonly jumps: ClockJumps;
   private readonly ages: TombstoneAges;
-  private readonly forgetPromises: () => Promise<void>;
   private rollbacks: Rollbacks | undefined;
 
   constructor(options: SimulationOptions) {
@@ -170,23 +168,14 @@ class Simulation {
       mayForget: (machine) => this.faults.mayLoseData(machine),
     });
     this.rings = rings;
-    const fronts = [one, other];
-    const scene = {
+    this.faults = new Faults({
       time,
       random: random(),
       network,
       machines: [...machines.values()],
-      fronts,
+      fronts: [one, other],
       note,
-    };
-    this.faults = new Faults(scene);
-    let episodes = options.seed;
-    this.forgetPromises = async () => {
-      const register = registers.at(-1);
-      const isClean = episodes++ % 2 === 0;
-      if (register !== undefined)
-        await restartAfterPromises(scene, { register, clients: this.readers, isClean });
-    };
+    });
     const now = {
       get ring() {
         return rings.view;
@@ -206,6 +195,7 @@ class Simulation {
     };
     this.checks = new Checks(Object.assign(now, { time, bodies, front: one, paces }));
     network.onRow = (meta) => this.checks.noteRow(meta);
+    const fronts = [one, other];
     const hosts = [...fronts, ...machines.values()];
     this.jumps = new ClockJumps({ time, random: random(), hosts, note, without: options.without });
     this.ages = new TombstoneAges({ ...paces, time, fronts, machines, report });
@@ -266,7 +256,6 @@ class Simulation {
     const { chaosMs, calmMs, thinkMs } = this.tempo;
     await this.forgetVotes();
     if (this.trace.violations.length > 0) return;
-    await this.forgetPromises();
     const snapshot = this.rollbacks?.snapshot();
     this.trace.note('chaos');
     for (const client of clients) Object.assign(client, { thinkMs, share: 1 });
