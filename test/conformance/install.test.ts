@@ -136,3 +136,24 @@ test('keeps the installed Node.js where libatomic is missing for the next one', 
   const { stderr } = await run('unshare', ['--mount', 'sh', '-ec', script], { cwd: place, env });
   expect(stderr).toMatch(/^pileus: libatomic is missing: install .*\n$/);
 });
+
+test("checks the system's Node.js once, and again when an older file replaces it", async () => {
+  const place = fs.mkdtempSync(join(scratch, 'launcher-'));
+  for (const name of ['pileus', '.node-version'])
+    fs.copyFileSync(join(root, name), join(place, name));
+  fs.mkdirSync(join(place, 'node_modules'));
+  fs.writeFileSync(join(place, 'node_modules/.pileus-production'), '');
+  const node = join(place, 'node');
+  fs.writeFileSync(node, '#!/bin/sh\necho >>calls; echo "v$(cat .node-version)"\n', {
+    mode: 0o755,
+  });
+  const countCalls = async () => {
+    fs.writeFileSync(join(place, 'calls'), '');
+    const env = { PATH: `${place}:${process.env.PATH}`, PILEUS_JOIN: '' };
+    await runOk('sh', ['./pileus', '--help'], { cwd: place, env });
+    return fs.statSync(join(place, 'calls')).size;
+  };
+  expect([await countCalls(), await countCalls()]).toEqual([3, 1]);
+  fs.utimesSync(node, 1_000, 1_000);
+  expect(await countCalls()).toBe(3);
+});
