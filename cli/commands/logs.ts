@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { Argument, Command, Option } from 'commander';
-import { Failure, systemCodeOf } from '#common/failure';
+import { Failure } from '#common/failure';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { lastStartFailure } from '#server/start/start-steps';
 import { runnable } from '../hints.ts';
@@ -15,7 +15,8 @@ import {
   parseEntry,
   renderEntry,
 } from '../logs/log-entries.ts';
-import { LogReader } from '../logs/log-reader.ts';
+import type { LogReader } from '../logs/log-reader.ts';
+import { openLog } from '../logs/open-log.ts';
 import { summaries } from '../summaries.ts';
 import {
   dataOption,
@@ -82,17 +83,6 @@ export function logsCommand(): Command {
     );
     if (name === 'pileus') noteFailedStart(folderOf(options));
   });
-}
-
-export function openLog(folder: DataFolder, name: string): LogReader {
-  const path = folder.path('log', `${name}.log`);
-  try {
-    return new LogReader(path, name === 'start' ? folder.path('log', 'start.1.log') : `${path}.1`);
-  } catch (cause) {
-    if (systemCodeOf(cause) !== 'EACCES') throw cause;
-    const message = `${path} cannot be read. Run the command as the owner of the data folder`;
-    throw new Failure('denied', 'log-unreadable', message, { cause });
-  }
 }
 
 async function printLog(reader: LogReader, options: Options): Promise<void> {

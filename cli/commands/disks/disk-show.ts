@@ -5,7 +5,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
 import { type LogEntry, matchesFilter, parseEntry, renderEntry } from '../../logs/log-entries.ts';
-import { openLog } from '../logs.ts';
+import { openLog } from '../../logs/open-log.ts';
 import { cloudCommand, folderOf, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderDisk } from './disk-text.ts';
