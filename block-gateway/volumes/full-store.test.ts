@@ -31,9 +31,10 @@ async function start() {
   });
   const disk = new MemoryDisk();
   // Only blobs are rejected; rows still have space.
-  const room = { forBlobs: true };
+  const room = { forBlobs: true, storedBlobs: 0 };
   const blobs: Blobs = Object.assign(Object.create(cluster.blobs), {
     put: async (...[chunks, options]: Parameters<Blobs['put']>) => {
+      if (room.forBlobs) room.storedBlobs++;
       if (room.forBlobs) return await cluster.blobs.put(chunks, options);
       options?.onReleased?.('free');
       throw new Failure('busy', 'device-full', 'There is no room');
@@ -110,6 +111,23 @@ it('fails writes on a full cluster instead of blocking them, and resumes when th
   const seen = Buffer.alloc(blocks * blockBytes);
   await until(volume.read(0, seen.length, seen, 0));
   for (let at = 0; at < blocks; at++) expect(seen[at * blockBytes]).toBe(at + 1);
+  release();
+  await end();
+});
+
+it('takes a trickle of flushed writes for as long as they fit in memory', async () => {
+  const { clock, room, until, volume, release, end } = await start();
+  room.forBlobs = false;
+  const sector = Buffer.alloc(512, 1);
+  for (let at = 0; at < 2 * smallSettings.volumeSegmentsMax; at++) {
+    await until(volume.write(at * sector.length, sector, 0, sector.length));
+    await until(volume.flush());
+    await clock.advance(smallSettings.writeBackMs);
+  }
+  Object.assign(room, { forBlobs: true, storedBlobs: 0 });
+  await clock.advance(30_000);
+  // The segment that was refused, and one with all later writes.
+  expect(room.storedBlobs).toBe(2);
   release();
   await end();
 });

@@ -317,7 +317,11 @@ export class SegmentQueue implements BufferOwner {
         settings.writeBackMs - (clock.monotonicMs() - this.openedMs),
       );
       if (leftMs > 0) this.idleTimer = this.watch(leftMs);
-      else {
+      else if (this.isRefused) {
+        // Sealing would store nothing, and cost the next write another buffer and log file.
+        this.freeze();
+        this.idleTimer = this.watch(Math.min(settings.idleSealMs, settings.writeBackMs));
+      } else {
         this.timerSealMs = clock.monotonicMs();
         this.seal();
       }
