@@ -125,8 +125,8 @@ it('takes a trickle of flushed writes for as long as they fit in memory', async 
     await clock.advance(smallSettings.writeBackMs);
   }
   Object.assign(room, { forBlobs: true, storedBlobs: 0 });
-  await clock.advance(30_000);
-  // The segment that was refused, and one with all later writes.
+  await clock.advance(smallSettings.retryMsMax + smallSettings.writeBackMs);
+  // The segment that was refused and, without a rest for that time, one with all later writes.
   expect(room.storedBlobs).toBe(2);
   release();
   await end();

@@ -103,7 +103,7 @@ export class Uploader implements SegmentListener {
   private async upload(pending: PendingSegment): Promise<void> {
     const { volumeId, epoch, context, queue } = this.options;
     const { blobId } = pending.segment;
-    const beganMs = context.clock.monotonicMs();
+    let beganMs = context.clock.monotonicMs();
     const plain = viewsOf(pending.buffer, 0, pending.usedBytes);
     const blocks = await compressBlocks(plain, pending.coldBlocks, context.compress);
     const savedBytes = pending.usedBytes - bytesOf(blocks);
@@ -138,6 +138,8 @@ export class Uploader implements SegmentListener {
       } catch (error) {
         const isLent = !frees && queue.mayUseReserve(pending);
         if (!isLent || !isDeviceFull(error)) await this.rest(error, attempt, pending);
+        // An outage is no work, and must not lengthen the pause after this upload.
+        beganMs = context.clock.monotonicMs();
       }
     }
   }
