@@ -95,7 +95,7 @@ test('status shows the fill, the forecast, the largest consumers and the warning
 
 test('status --verbose also has the internals', () => {
   const text = renderStatus(statusOf(), { verbose: true });
-  for (const part of [note, 'until d1/d2/d3/d4 is full', 'scrub: ', 'its only machine'])
+  for (const part of [note, 'until d1/d2/d3/d4 is full', 'scrub: ', 'its only machine', 'invite'])
     expect(text).toContain(part);
 });
 

@@ -1,4 +1,5 @@
 /** Machines, regions and single points of failure, as `status` and `doctor` print them. */
+import { advice } from '#membership/advice/advice';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { MachinesSummary } from '#membership/status/machine-status';
 import type {
@@ -51,7 +52,7 @@ function renderResilience({ resilience }: Reported): string[] {
 export function singleFailures({ machines, regions }: Reported): string[] {
   if (machines.length === 1)
     return [
-      'This cloud would not survive the loss of its only machine: keep backups, or add two machines.',
+      `This cloud would not survive the loss of its only machine: keep backups, or add two machines. For that, ${advice('add-member', {})}.`,
     ];
   return [
     ...machines.flatMap(({ name, state, ifLost }) =>
