@@ -7,6 +7,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { root, run, runOk, scratchFolder } from '../support/cloud.ts';
 import { trackedFiles } from '../tidy/sources.ts';
 
@@ -137,23 +138,29 @@ test('keeps the installed Node.js where libatomic is missing for the next one', 
   expect(stderr).toMatch(/^pileus: libatomic is missing: install .*\n$/);
 });
 
-test("checks the system's Node.js once, and again when an older file replaces it", async () => {
+/** A launcher whose system has the right Node.js, as a script that does `work` at each call. */
+function launcherWith(work: string) {
   const place = fs.mkdtempSync(join(scratch, 'launcher-'));
   for (const name of ['pileus', '.node-version'])
     fs.copyFileSync(join(root, name), join(place, name));
   fs.mkdirSync(join(place, 'node_modules'));
   fs.writeFileSync(join(place, 'node_modules/.pileus-production'), '');
-  const node = join(place, 'node');
-  fs.writeFileSync(node, '#!/bin/sh\necho >>calls; echo "v$(cat .node-version)"\n', {
-    mode: 0o755,
-  });
-  const countCalls = async () => {
-    fs.writeFileSync(join(place, 'calls'), '');
-    const env = { PATH: `${place}:${process.env.PATH}`, PILEUS_JOIN: '' };
-    await runOk('sh', ['./pileus', '--help'], { cwd: place, env });
-    return fs.statSync(join(place, 'calls')).size;
-  };
+  const script = `#!/bin/sh\n${work}\necho "v$(cat .node-version)"\n`;
+  fs.writeFileSync(join(place, 'node'), script, { mode: 0o755 });
+  const env = { PATH: `${place}:${process.env.PATH}`, PILEUS_JOIN: '' };
+  return { place, sh: (command: string) => runOk('sh', ['-c', command], { cwd: place, env }) };
+}
+
+test("checks the system's Node.js once, and again when an older file replaces it", async () => {
+  const { place, sh } = launcherWith('echo >>calls');
+  const countCalls = async () => Number(await sh(': >calls; sh pileus -h >&2; wc -l <calls'));
   expect([await countCalls(), await countCalls()]).toEqual([3, 1]);
-  fs.utimesSync(node, 1_000, 1_000);
+  fs.utimesSync(join(place, 'node'), 1_000, 1_000);
   expect(await countCalls()).toBe(3);
+});
+
+test('a piped up ends while its bundle is being built', async () => {
+  const { sh } = launcherWith('case $* in *join.ts*) timeout 60 cat gate >passed; esac');
+  await sh('mkfifo gate; sh pileus up | cat; timeout 60 sh -c "echo late >gate"');
+  await until(async () => expect(await sh('cat passed')).toBe('late\n'));
 });
