@@ -33,6 +33,8 @@ export interface Session {
   readonly token: string;
   readonly s3: string;
   readonly keys: S3Keys;
+  /** Returns a new token after a 401, as Swift's clients get one. Otherwise a 401 is a violation. */
+  readonly logIn?: () => Promise<string>;
 }
 
 export interface LoadOptions {
@@ -50,9 +52,9 @@ export class MixedLoad {
   /** Requests that got a 5xx status or no response. */
   readonly refused: string[] = [];
   private storedBytes = 0;
-  private readonly session: Session;
+  private session: Session;
   private readonly options: Required<LoadOptions>;
-  private readonly s3: S3Client;
+  private s3: S3Client;
   private readonly names = new Map<string, Known>();
   private readonly startedMs = performance.now();
 
@@ -70,6 +72,13 @@ export class MixedLoad {
 
   close(): void {
     this.s3.close();
+  }
+
+  /** For a cloud that has a new address. The load must not be running. */
+  moveTo(session: Session): void {
+    this.close();
+    this.session = session;
+    this.s3 = new S3Client(session.s3, session.keys, { pooled: true });
   }
 
   async prepare(): Promise<void> {
@@ -113,7 +122,11 @@ export class MixedLoad {
     const beganMs = performance.now();
     let lastResponse = 'none';
     try {
-      const answer = await this.request(known, method, body);
+      let answer = await this.request(known, method, body);
+      if (answer.status === 401 && this.session.logIn !== undefined) {
+        this.session = { ...this.session, token: await this.session.logIn() };
+        answer = await this.request(known, method, body);
+      }
       lastResponse = String(answer.status);
       this.answered += 1;
       if (answer.status >= 500) this.refused.push(`${method} ${known.path} ${answer.status}`);

@@ -10,11 +10,9 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
-import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { launcher, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
-import { rootKeys } from '../support/minio-server.ts';
-import { readerKeys, startOffsite } from '../support/offsite.ts';
+import { lostSiteScript, startOffsite } from '../support/offsite.ts';
 import type { S3Keys } from '../support/s3-client.ts';
 import { checkFixture, fillFixture, type Stored } from '../sweep/fixture/fixture.ts';
 import { connectFixture } from '../sweep/fixture/real-cloud.ts';
@@ -51,12 +49,7 @@ afterAll(async () => {
 }, timeoutMs);
 
 function follow(section: string, { folder, portBase }: LoopbackMember): Promise<string> {
-  const script = scriptOf('recipes/lost-site.md', section)
-    .replace('https://s3.example.org', minio.url)
-    .replace('WRITER-SECRET', `'${rootKeys.secret_key}'`)
-    .replace('WRITER', rootKeys.access_key)
-    .replace('READER-SECRET', readerKeys.secret_key)
-    .replace('READER', readerKeys.access_key);
+  const script = lostSiteScript(section, minio);
   const env = { PILEUS_DATA: folder.root, PILEUS_PORT_BASE: String(portBase) };
   return runOk('bash', ['-exc', script], { cwd: dirname(cloud.data), env, timeoutMs });
 }

@@ -24,16 +24,16 @@ export class MinioServer {
   private child: ChildProcess | undefined;
   private exited: Promise<unknown> = Promise.resolve();
 
-  private constructor(program: string, folder: string, portBase: number) {
+  private constructor(program: string, folder: string, portBase: number, host: string) {
     this.program = program;
     this.folder = folder;
     this.portBase = portBase;
-    this.url = `http://127.0.0.1:${portBase + 14}`;
+    this.url = `http://${host}:${portBase + 14}`;
     this.s3 = this.client(rootKeys);
   }
 
-  static async create(folder: string, program = launcher): Promise<MinioServer> {
-    return new MinioServer(program, folder, await freePortBase());
+  static async create(folder: string, program = launcher, host = '127.0.0.1'): Promise<MinioServer> {
+    return new MinioServer(program, folder, await freePortBase(), host);
   }
 
   client(keys: S3Keys): S3Client {
@@ -58,7 +58,7 @@ export class MinioServer {
             MINIO_SCANNER_SPEED: 'fastest',
           }),
     };
-    const address = ['--address', `127.0.0.1:${portBase + 14}`];
+    const address = ['--address', new URL(this.url).host];
     const child = spawn(this.program, ['server', this.folder, ...address], { env, detached: true });
     [this.child, this.exited, this.output] = [child, once(child, 'close'), ''];
     for (const stream of [child.stdout, child.stderr])

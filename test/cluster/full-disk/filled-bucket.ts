@@ -19,7 +19,7 @@ export function mixedSize(random: Random): number {
 const isSlowDown = ({ body }: S3ClientResponse): boolean => body.includes('<Code>SlowDown<');
 
 export class FilledBucket {
-  private readonly client: S3Client;
+  private client: S3Client;
   private readonly random: Random;
   /** Each body is a range of these bytes. */
   private readonly source: Buffer;
@@ -32,6 +32,11 @@ export class FilledBucket {
     this.client = new S3Client(endpoints.s3, s3);
     this.random = random;
     this.source = Buffer.from(random.bytes(2 * sizeBytesMax));
+  }
+
+  /** For a cloud that has a new address. */
+  moveTo({ endpoints, s3 }: CloudInfo): void {
+    this.client = new S3Client(endpoints.s3, s3);
   }
 
   get liveBytes(): number {

@@ -62,13 +62,6 @@ export class AdvisedCluster {
     return [this.get(first), this.get(second), this.get(third)];
   }
 
-  /** What `pileus status` prints, once that contains `text`. */
-  async statusWith(at: TestMachine, text: string): Promise<string> {
-    await until(async () => expect(JSON.stringify(await at.status())).toContain(text));
-    const print = () => at.run([at.program, 'status', '--data', at.data]);
-    return (await until(print, ({ stdout }) => stdout.includes(text))).stdout;
-  }
-
   /** The error message of a command that must fail. */
   async refusal(at: TestMachine, ...args: string[]): Promise<string> {
     const { code, stderr } = await at.run([at.program, ...args, '--data', at.data]);

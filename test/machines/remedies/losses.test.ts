@@ -6,6 +6,7 @@ import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import { statusWith } from '../../support/machines/machine-shell.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { followAdvice } from '../../support/printed-advice.ts';
 import { AdvisedCluster } from './advised-cluster.ts';
@@ -28,7 +29,7 @@ test('the controller is destroyed, and a disk of another member is replaced', as
   await second.pileus(['down']);
   second.wipe(second.disks.slice(1));
   await second.pileus(['up']);
-  const status = await cluster.statusWith(third, 'too few replicas are left to finish');
+  const status = await statusWith(third, 'too few replicas are left to finish');
   expect(status).not.toMatch(/(refilled|missed): \d+ %/);
   const half = 'ring partitions (50 %)';
   expect(await cluster.refusal(third, 'recover')).toContain(half);
@@ -68,7 +69,7 @@ test('two disks die on two running members, with too many fragments of some obje
     for (const name of fs.readdirSync(folder)) fs.rmSync(`${folder}/${name}`, { recursive: true });
     await expect(machine.pileus(['disk', 'start', device])).rejects.toThrow('does not hold device');
   }
-  const status = await cluster.statusWith(second, 'If that is impossible');
+  const status = await statusWith(second, 'If that is impossible');
   const report = await followAdvice('recover', status, cluster.shell(second));
   expect(report).toMatch(/erasure code 3\+1/);
   await cluster.expectObjects(third);

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { launcher } from '../../support/cloud.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
+import { statusWith } from '../../support/machines/machine-shell.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { followAdvice, printedCommands } from '../../support/printed-advice.ts';
 import { AdvisedCluster } from './advised-cluster.ts';
@@ -31,7 +32,7 @@ async function addStorageNode(controller: TestMachine): Promise<TestMachine> {
   const config = join(node.data, 'node.yaml');
   await node.sh(`setsid ${node.program} run storage --config ${config} >/dev/null 2>&1 &`);
   await cluster.untilHealthy(controller);
-  const status = await cluster.statusWith(controller, 'No data is stored');
+  const status = await statusWith(controller, 'No data is stored');
   await followAdvice('rebalance', status, cluster.shell(controller));
   expect((await controller.status()).devices.every(({ weight }) => weight > 0)).toBe(true);
   return node;
@@ -54,7 +55,7 @@ async function joinPartly(machine: TestMachine, controller: TestMachine): Promis
   ]);
   expect(code, stderr).toBe(0);
   fs.rmSync(join(machine.data, 'pileus.json'));
-  return cluster.statusWith(controller, 'has not finished joining');
+  return statusWith(controller, 'has not finished joining');
 }
 
 test('recover beside a running controller changes nothing, and says how to move it', async () => {
@@ -68,7 +69,7 @@ test('recover beside a running controller changes nothing, and says how to move 
 test('a ring with too few replicas gets a third', async () => {
   const [controller] = await byRole();
   await controller.pileus(['ring', 'apply', '--replicas', '2', '--force', '--wait']);
-  const status = await cluster.statusWith(controller, '--replicas 3');
+  const status = await statusWith(controller, '--replicas 3');
   await followAdvice('set-replicas', status, cluster.shell(controller));
   await cluster.untilHealthy(controller);
 });
@@ -77,7 +78,7 @@ test('a member that is down beside another in maintenance is started, not remove
   const [controller, second, third] = await byRole();
   await controller.pileus(['maintenance', 'start', third.name]);
   await Promise.all([second.powerOff(), third.powerOff()]);
-  const status = await cluster.statusWith(controller, `machine ${second.name} is down`);
+  const status = await statusWith(controller, `machine ${second.name} is down`);
   expect(status).toContain('have no quorum');
   expect(status).not.toContain('node remove');
   await second.powerOn();
@@ -96,7 +97,7 @@ test('a dead storage node is removed, also in the middle of a ring change', asyn
   const refusal = await cluster.refusal(controller, 'node', 'remove', 'shelf');
   await node.powerOff();
   await controller.pileus(['ring', 'apply', '--weight', 'd1=1']);
-  const status = await cluster.statusWith(controller, 'machine shelf is down');
+  const status = await statusWith(controller, 'machine shelf is down');
   await followAdvice('remove-devices', refusal, shell);
   await followAdvice('storage-node-down', status, shell, { only: [1] });
   await cluster.untilHealthy(controller);
@@ -106,7 +107,7 @@ test('a storage node that is down is kept from its drain, and then removed', asy
   const [controller] = await byRole();
   const shell = cluster.shell(controller);
   await (await addStorageNode(controller)).powerOff();
-  const status = await cluster.statusWith(controller, 'shelf will be drained');
+  const status = await statusWith(controller, 'shelf will be drained');
   await followAdvice('prevent-drain', status, shell);
   await until(async () => expect((await controller.status()).notes.join()).not.toContain('drain'));
   const refusal = await cluster.refusal(controller, 'maintenance', 'start', controller.name);
@@ -118,13 +119,13 @@ test('a storage node that is down is kept from its drain, and then removed', asy
 test('a member that is down is started, and reports that its shared memory is gone', async () => {
   const [controller, , third] = await byRole();
   await third.powerOff();
-  const status = await cluster.statusWith(controller, `node remove ${third.name}`);
+  const status = await statusWith(controller, `node remove ${third.name}`);
   const volume = '00000000-0000-4000-8000-000000000000';
   fs.writeFileSync(join(third.data, 'gateway', `open-${volume}`), '');
   fs.writeFileSync(join(third.data, 'gateway', 'memory'), `pileus-${'0'.repeat(32)}`);
   await third.powerOn();
   await followAdvice('member-down', status, cluster.shell(controller), { only: [0] });
-  expect(await cluster.statusWith(controller, volume)).toContain(`on ${third.name} was gone`);
+  expect(await statusWith(controller, volume)).toContain(`on ${third.name} was gone`);
   await cluster.untilHealthy(controller);
 });
 
@@ -132,7 +133,7 @@ test('a reinstalled member is replaced; its interrupted join is given up, or fin
   const [controller, , third] = await byRole();
   const shell = cluster.shell(controller);
   await reinstall(third);
-  await cluster.statusWith(controller, `node remove ${third.name}`);
+  await statusWith(controller, `node remove ${third.name}`);
   const invitation = await controller.pileus(['invite']);
   const refusal = await cluster.machines.join(third, invitation).then(() => 'it joined', String);
   await followAdvice('replace-member', refusal, shell);
@@ -155,7 +156,7 @@ test('a reinstalled member is replaced; its interrupted join is given up, or fin
 test('a dead member is removed, and leaves no trace in status', async () => {
   const [controller, , third] = await byRole();
   await third.powerOff();
-  const status = await cluster.statusWith(controller, `node remove ${third.name}`);
+  const status = await statusWith(controller, `node remove ${third.name}`);
   expect(await cluster.refusal(controller, 'recover', '--accept-loss')).toContain('no loss');
   await followAdvice('member-down', status, cluster.shell(controller), { only: [1] });
   expect(JSON.stringify(await controller.status())).not.toContain('-removed-');
@@ -184,7 +185,7 @@ test('a new pair gets the disk that its ring needs, and takes over from its spar
   first.writeSettings(lightCloud);
   const up = ['up', '--only', 'storage', '--host', first.address, '--device', used];
   await cluster.machines.join(spare, await first.pileus(up));
-  const status = await cluster.statusWith(spare, 'too few devices');
+  const status = await statusWith(spare, 'too few devices');
   await followAdvice('unblock-ring', status, cluster.shell(spare), {
     values: { MOUNT_POINT: empty },
   });
@@ -198,7 +199,7 @@ test('a new pair gets the disk that its ring needs, and takes over from its spar
   await first.pileus(['node', 'remove', third.name, '--force']);
   await until(isHealthy);
   await spare.powerOff();
-  const outage = await cluster.statusWith(first, 'on a running member');
+  const outage = await statusWith(first, 'on a running member');
   await followAdvice('take-over', outage, cluster.shell(first));
   await spare.boot();
   await until(isHealthy);

@@ -42,24 +42,38 @@ export class TestMachine extends SimulatedMachine {
   readonly region: number;
   /** The data folder, on its system disk. */
   readonly data: string;
-  readonly disks: readonly DiskImage[];
+  readonly disks: DiskImage[];
   /** The launcher that `pileus` runs; another checkout's stands for another release. */
   program = launcher;
-  private readonly allDisks: readonly DiskImage[];
+  private readonly folder: string;
   private readonly diskMib: number | undefined;
 
   constructor(plan: TestMachinePlan) {
     super({ ...plan, endsWithThisProcess: true });
-    const disk = (name: string): DiskImage => ({
-      file: join(plan.folder, `${name}.disk`),
-      mountPoint: join(plan.folder, name),
-    });
+    this.folder = plan.folder;
     this.region = plan.region;
     this.diskMib = plan.diskMib;
     this.data = join(plan.folder, plan.name, 'data');
-    this.disks = Array.from({ length: plan.disks }, (_, at) => disk(`${plan.name}-${at + 1}`));
-    this.allDisks = [disk(plan.name), ...this.disks];
+    this.disks = Array.from({ length: plan.disks }, (_, at) => this.diskAt(`-${at + 1}`));
     this.wipe();
+  }
+
+  private get allDisks(): DiskImage[] {
+    return [this.diskAt(''), ...this.disks];
+  }
+
+  private diskAt(suffix: string): DiskImage {
+    const mountPoint = join(this.folder, this.name + suffix);
+    return { file: `${mountPoint}.disk`, mountPoint };
+  }
+
+  /** Mounts a further empty file system. The machines must have been started with `diskMib`. */
+  plugDisk(mebibytes: number): DiskImage {
+    const disk = this.diskAt(`-${this.disks.length + 1}`);
+    createDiskImage(disk, mebibytes);
+    mountDisk(disk);
+    this.disks.push(disk);
+    return disk;
   }
 
   get deviceOptions(): string[] {
