@@ -52,7 +52,7 @@ function renderResilience({ resilience }: Reported): string[] {
 export function singleFailures({ machines, regions }: Reported): string[] {
   if (machines.length === 1)
     return [
-      `This cloud would not survive the loss of its only machine: keep backups, or add two machines. For that, ${advice('add-member', {})}.`,
+      `This cloud would not survive the loss of its only machine. Keep backups, or add two machines: ${advice('add-member', {})}.`,
     ];
   return [
     ...machines.flatMap(({ name, state, ifLost }) =>
