@@ -33,7 +33,7 @@ export interface Session {
   readonly token: string;
   readonly s3: string;
   readonly keys: S3Keys;
-  /** Returns a new token after a 401, as Swift's clients get one. Otherwise a 401 is a violation. */
+  /** Gets a new token after a 401, as Swift's clients do. Without it, a 401 is a violation. */
   readonly logIn?: () => Promise<string>;
 }
 

@@ -32,7 +32,11 @@ export class MinioServer {
     this.s3 = this.client(rootKeys);
   }
 
-  static async create(folder: string, program = launcher, host = '127.0.0.1'): Promise<MinioServer> {
+  static async create(
+    folder: string,
+    program = launcher,
+    host = '127.0.0.1',
+  ): Promise<MinioServer> {
     return new MinioServer(program, folder, await freePortBase(), host);
   }
 
