@@ -15,13 +15,17 @@ const recordAt = (second: number): RequestRecord => ({
 /** Pages of two records. A machine without a list does not answer. */
 const logsOf = (seconds: Record<string, number[] | undefined>): RequestLogs => ({
   machines: Object.keys(seconds),
-  search: async (machine, { stream, from, isBackward }) => {
+  others: async () => Object.keys(seconds).slice(1),
+  search: async (machine, { stream, from, isBackward, filter: { sinceMs = 0 } }) => {
     const all = stream === 'authenticated' ? seconds[machine] : [];
     if (all === undefined) throw new Failure('unreachable', 'member-unreachable', 'it is down');
     const at = from?.offset ?? (isBackward ? all.length : 0);
     const to = isBackward ? Math.max(0, at - 2) : Math.min(all.length, at + 2);
     return {
-      records: all.slice(Math.min(at, to), Math.max(at, to)).map(recordAt),
+      records: all
+        .slice(Math.min(at, to), Math.max(at, to))
+        .filter((second) => second * 1000 >= sinceMs)
+        .map(recordAt),
       next: { file: 0, offset: to },
       end: { file: 0, offset: all.length },
       isLast: to === (isBackward ? 0 : all.length),
@@ -56,6 +60,15 @@ test('following continues after the last matches, without a gap or a repeat', as
   seconds.b.push(8);
   expect(await rest(logs)).toEqual([8]);
   expect(await rest(logs)).toEqual([]);
+});
+
+test('following includes members that return or join, without their older requests', async () => {
+  const seconds: Record<string, number[] | undefined> = { a: [3], b: undefined };
+  const logs = new MergedLogs(logsOf(seconds), {});
+  expect(idsOf(await logs.last(3, 4_000))).toEqual([3]);
+  Object.assign(seconds, { b: [1, 2, 5], c: [6] });
+  await logs.addNewMachines();
+  expect(await rest(logs)).toEqual([5, 6]);
 });
 
 test("an object's name is printed as text", () => {

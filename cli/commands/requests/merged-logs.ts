@@ -12,6 +12,8 @@ import {
 export interface RequestLogs {
   /** A machine outside a cluster has an empty name. */
   readonly machines: readonly string[];
+  /** The further machines that there are now. */
+  others?(): Promise<readonly string[]>;
   search(machine: string, query: RequestQuery): Promise<RequestPage>;
 }
 
@@ -22,6 +24,8 @@ export interface Source {
   readonly machine: string;
   readonly stream: RequestStream;
   from?: LogPosition | undefined;
+  /** Its older records are not wanted, but it has not said where they end. */
+  sinceMs?: number | undefined;
   oldestMs?: number | undefined;
   dropped: number;
   /** Why the machine's last answer is missing. */
@@ -31,20 +35,26 @@ export interface Source {
 const pageLimit = 1_000;
 
 export class MergedLogs {
-  readonly sources: readonly Source[];
+  readonly sources: Source[] = [];
   private readonly logs: RequestLogs;
   private readonly filter: RequestFilter;
+  /** When `last` was called. */
+  private lastMs: number | undefined;
 
   constructor(logs: RequestLogs, filter: RequestFilter) {
     this.logs = logs;
     this.filter = filter;
-    this.sources = logs.machines.flatMap((machine) =>
-      requestStreams.map((stream) => ({ machine, stream, dropped: 0 })),
-    );
+    this.add(logs.machines);
+  }
+
+  /** Includes the members that have joined since. */
+  async addNewMachines(): Promise<void> {
+    this.add((await this.logs.others?.()) ?? []);
   }
 
   /** The last matches, oldest first. `onward` then continues with later requests. */
-  async last(count: number): Promise<FoundRequest[]> {
+  async last(count: number, nowMs = Date.now()): Promise<FoundRequest[]> {
+    this.lastMs = nowMs;
     // An ID has only one match, so the other sources need not be read to their end.
     let isFound = false;
     const lists = this.sources.map(async (source) => {
@@ -54,6 +64,7 @@ export class MergedLogs {
       do {
         const limit = Math.min(Math.max(left, 1), pageLimit);
         const page = await this.read(source, { from, limit, isBackward: true });
+        if (page === undefined && source.from === undefined) source.sinceMs = nowMs;
         if (page === undefined) break;
         source.from ??= page.end ?? page.next;
         found.push(page.records);
@@ -91,10 +102,18 @@ export class MergedLogs {
     }
   }
 
+  private add(machines: readonly string[]): void {
+    for (const machine of machines)
+      if (!this.sources.some((source) => source.machine === machine))
+        for (const stream of requestStreams)
+          this.sources.push({ machine, stream, sinceMs: this.lastMs, dropped: 0 });
+  }
+
   private async read(source: Source, part: Omit<RequestQuery, 'stream' | 'filter'>) {
-    const { machine, stream } = source;
+    const { machine, stream, sinceMs } = source;
+    const filter = sinceMs === undefined ? this.filter : { ...this.filter, sinceMs };
     try {
-      const page = await this.logs.search(machine, { ...part, stream, filter: this.filter });
+      const page = await this.logs.search(machine, { ...part, stream, filter });
       source.failure = undefined;
       source.oldestMs ??= page.oldestMs;
       source.dropped += page.dropped;

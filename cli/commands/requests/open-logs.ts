@@ -8,18 +8,32 @@ import { call } from '#server/operator/client';
 import type { RequestLogs } from './merged-logs.ts';
 
 export async function openRequestLogs(folder: DataFolder): Promise<RequestLogs> {
-  try {
-    return {
-      machines: await call(folder, 'request-machine-list'),
-      search: (machine, query) => call(folder, 'request-list', { machine, ...query }),
-    };
-  } catch (error) {
-    const isDown = isFailure(error) && ['not-running', 'starting'].includes(error.code);
-    if (!isDown || !fs.existsSync(folder.path('log', 'requests'))) throw error;
+  const local = localRequestLog(folder);
+  const list = () => call(folder, 'request-machine-list');
+  const machines = await list().catch((error: unknown) => {
+    if (!isDown(error) || !fs.existsSync(folder.path('log', 'requests'))) throw error;
     process.stderr.write("No cloud answers here, so only this machine's log is searched.\n");
-    return localRequestLog(folder);
-  }
+    return local.machines;
+  });
+  // The cloud may stop and start while a log is followed. Positions are the same in the files.
+  return {
+    machines,
+    others: () =>
+      list().then(
+        (all) => all.slice(1),
+        (error: unknown) => (isDown(error) ? [] : Promise.reject(error)),
+      ),
+    search: (machine, query) =>
+      call(folder, 'request-list', { machine, ...query }).catch((error: unknown) => {
+        if (!isDown(error) || machine !== machines[0]) throw error;
+        return local.search(machine, query);
+      }),
+  };
 }
+
+const isDown = (error: unknown): boolean =>
+  isFailure(error) &&
+  (error.kind === 'closed' || ['not-running', 'starting', 'cloud-went-away'].includes(error.code));
 
 export function localRequestLog(folder: DataFolder): RequestLogs {
   const parts = { disk: folder.disk, path: folder.path('log', 'requests'), clock: systemClock };

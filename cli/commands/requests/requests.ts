@@ -102,6 +102,7 @@ async function listRequests(options: Options): Promise<void> {
   while (follow === true && isOutputOpen()) {
     const answering = logs.sources.filter(({ failure }) => failure === undefined);
     await sleep(followMs);
+    await logs.addNewMachines();
     await showAll(logs.onward());
     tell(renderCoverage(answering.filter(({ failure }) => failure !== undefined)));
   }

@@ -49,7 +49,8 @@ export class RequestCalls {
         ...(this.members?.others() ?? []),
       ],
       'request-list': ({ machine, ...query }) =>
-        this.members === undefined || machine === this.members.self
+        // A search may have begun before this machine had a name.
+        this.members === undefined || [this.members.self, ''].includes(machine)
           ? this.local.search(query)
           : this.members.ask(machine, (peer) => peer.search(query)),
       'request-stats': async () => {
