@@ -86,22 +86,27 @@ test('idle connections make room for a request', async () => {
 });
 
 test.each([
-  { who: 'one project', call: { path: '/blue/a' } },
-  { who: 'strangers', call: { method: 'POST', path: '/', anonymous: true } },
-])('the stalled small requests of $who leave connections to others', async ({ call }) => {
+  { who: 'one project', call: { path: '/blue/a' }, answers: ['100', '503'] },
+  // The oldest connections are closed instead.
+  { who: 'strangers', call: { method: 'POST', path: '/', anonymous: true }, answers: ['100'] },
+])('the stalled small requests of $who leave connections to others', async ({ call, answers }) => {
   const statuses: string[] = [];
   const headers = { 'content-length': '9', expect: '100-continue' };
   for (let count = 1; count <= 180; count++) {
     stallUpload(statuses, { ...call, headers });
     await new Promise((resolve) => sockets.at(-1)?.once('data', resolve).once('close', resolve));
   }
-  expect([statuses.length, [...new Set(statuses)]]).toEqual([180, ['100', '503']]);
+  expect([statuses.length, [...new Set(statuses)]]).toEqual([180, answers]);
   expect((await send(world, { path: '/minio/health/live', anonymous: true })).status).toBe(200);
   expect((await send(world, { path: '/red', key: redKey })).status).toBe(200);
   const form = 'Action=AssumeRoleWithWebIdentity&Version=2011-06-15';
   const head = `Content-Type: application/x-www-form-urlencoded\r\nContent-Length: ${form.length}`;
   const login = open();
   login.write(`POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n${head}\r\n\r\n${form}`);
+  expect(String(await once(login, 'data'))).toMatch(/^HTTP\/1.1 400/);
+  login.write(`POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n${head}\r\nExpect: 100-continue\r\n\r\n`);
+  expect(String(await once(login, 'data'))).toMatch(/^HTTP\/1.1 100/);
+  login.write(form);
   expect(String(await once(login, 'data'))).toMatch(/^HTTP\/1.1 400/);
   for (const socket of sockets) socket.destroy();
   await until(() => memory.connections.busy.inUse === 0);

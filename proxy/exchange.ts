@@ -13,6 +13,8 @@ export interface ExchangeBody extends BodySource {
   readonly takenBytes?: number;
   /** Set by admission while the body is still arriving. */
   pace?: BodyPace | undefined;
+  /** Fails the reader of a body that is still arriving. */
+  interrupt?(failure: Error): void;
   /** The whole body, when it is at most `maxBytes`; `body-too-large` otherwise. */
   whole(maxBytes: number): Promise<Buffer>;
   /** The trailers of a chunked body, once it has ended: name, value, … */
@@ -60,6 +62,10 @@ export interface Exchange {
 /** What a dialect has learned about a request, for the request log. */
 export interface Trace extends AccessTrace {
   operation?: string | undefined;
+  /** The call of IAM or STS, which are all one `operation`. */
+  queryAction?: string;
+  /** Settles when work has ended that goes on if the client leaves. It never rejects. */
+  work?: Promise<unknown>;
   /** Set by Swift, whose subrequests may have another. */
   method?: string;
   caller?:

@@ -32,6 +32,10 @@ export abstract class WireBody extends HeldBody {
   /** Calls `onData` whenever bytes arrive, and `onEnd` when no more will. */
   abstract listen(onData: () => void, onEnd: () => void): void;
 
+  interrupt(failure: Error): void {
+    if (!this.ended) this.fail(failure);
+  }
+
   close(): void {
     this.timer?.cancel();
     this.timer = undefined;

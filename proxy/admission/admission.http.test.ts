@@ -1,7 +1,10 @@
 // @covers proxy
 /** Both APIs take turns and obey rate limits. */
 import { createHmac, hash } from 'node:crypto';
+import { once } from 'node:events';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { pack } from 'tar-stream';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -55,6 +58,26 @@ test('a bulk deletion counts a request for each key', async () => {
   const plain = { 'content-type': 'text/plain' };
   await send('POST', `${world.swift}/${account}?bulk-delete`, plain, names);
   expect(spent() - before).toBe(31 + 21);
+});
+
+test("Swift's bulk requests count once against each bucket that they are allowed to use", async () => {
+  const spent = () => ({ ...world.objects.quotas.tally(`rate ${account}/files`).admitted });
+  const before = spent();
+  const url = `${world.swift}/${account}`;
+  const names = 'files/absent\nother/absent\n'.repeat(20);
+  await send('POST', `${url}?bulk-delete`, { 'x-auth-token': 'token-red' }, names);
+  expect(spent()).toEqual(before);
+  await send('POST', `${url}?bulk-delete`, {}, names);
+  expect(spent().objects - before.objects).toBe(20);
+  await send('POST', `${url}/files?bulk-delete`, {}, 'files/absent');
+  expect(spent().objects - before.objects).toBe(22);
+  const { bytes } = spent();
+  const archive = pack();
+  for (const name of ['files/a', 'other/a']) archive.entry({ name }, 'x'.repeat(100_000));
+  archive.finalize();
+  const tar = await text(archive);
+  expect((await send('PUT', `${url}?extract-archive=tar`, {}, tar)).text).toContain('Created: 2');
+  expect(spent()).toMatchObject({ objects: before.objects + 23, bytes: bytes + 100_000 });
 });
 
 test('strangers spend the limits of a bucket only with permission', async () => {
@@ -112,6 +135,27 @@ test.each([
   // At most the maximum and an eighth stay open.
   await until(() => expect(refused).toBeGreaterThanOrEqual(11));
   expect((await send('GET', `${busy.endpoint}/bucket-0`)).status).toBe(200);
+});
+
+test('stalled forms give way to one that arrives after its head', async () => {
+  const busy = await startS3TestServer({ proxy: { requestsInFlightMax: 8 } });
+  onTestFinished(() => busy.close());
+  const form = 'Action=AssumeRoleWithWebIdentity&Version=2011-06-15';
+  const type = 'Content-Type: application/x-www-form-urlencoded';
+  const head = `Host: 127.0.0.1\r\n${type}\r\nContent-Length: ${form.length}\r\nExpect: 100-continue`;
+  const begin = async () => {
+    const socket = connect(busy.port, '127.0.0.1').on('error', () => undefined);
+    onTestFinished(() => void socket.destroy());
+    socket.write(`POST / HTTP/1.1\r\n${head}\r\n\r\n`);
+    expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 100/);
+    return socket;
+  };
+  const displaced = once(await begin(), 'data');
+  for (let at = 0; at < 20; at++) await begin();
+  expect(String(await displaced)).toMatch(/^HTTP\/1.1 503/);
+  const last = await begin();
+  last.write(form);
+  expect(String(await once(last, 'data'))).toMatch(/^HTTP\/1.1 400/);
 });
 
 test('far beyond a limit both APIs answer 503, and other projects are served', async () => {

@@ -2,13 +2,15 @@
  * Gives a request its turn once the dialect knows who sent it, and makes its reply pay
  * (../admission/DESIGN.md). It also bounds the number of requests.
  */
-import { currentTransfer, Shares } from '#common';
+import { currentTransfer, Failure, Shares } from '#common';
 import { costs } from '../admission/costs.ts';
 import { type Arrival, nobody, type Payer } from '../admission/find-payer.ts';
 import { RequestTurn } from '../admission/request-turn.ts';
 import type { Turn } from '../admission/turn.ts';
 import type { Exchange, Stage } from '../exchange.ts';
 import type { PipelineOptions } from '../pipeline.ts';
+
+const tooManyForms = 'Too many requests are waiting for their bodies. Send the request again';
 
 export function createAdmissionStage(options: PipelineOptions): Stage {
   const { admission } = options;
@@ -18,6 +20,8 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
   const ofTenants = new Shares(Number.MAX_SAFE_INTEGER);
   /** The anonymous requests beyond the maximum. Each bucket's name would give a client more. */
   const ofAddresses = new Shares(Number.MAX_SAFE_INTEGER);
+  /** How to refuse each request of nobody whose body is still arriving, the oldest first. */
+  const unfinished = new Set<() => void>();
   let inFlight = 0;
   return async (exchange, next) => {
     if (inFlight >= 2 * requestsInFlightMax) {
@@ -31,6 +35,7 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
     let turn: RequestTurn | undefined;
     const release = () => {
       turn?.pause();
+      unfinished.delete(displace);
       if (tenant !== undefined) ofTenants.release(tenant);
       if (address !== undefined) ofAddresses.release(address);
       tenant = address = undefined;
@@ -40,14 +45,25 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       release();
       isCounted = false;
     };
+    const displace = () => {
+      leave();
+      admission.meters.refused.concurrency.value += 1;
+      exchange.body.interrupt?.(new Failure('busy', 'too-many-waiting', tooManyForms));
+    };
     const begin = (payer: Payer, arrival: Arrival): Turn | Promise<Turn> => {
       const { body } = exchange;
       release();
       const isFull = inFlight > requestsInFlightMax;
       // Stalled forms must not use up the share of anonymous requests, such as web identity logins.
-      tenant = payer === nobody && !body.isDone ? 'unfinished forms' : payer.tenant;
+      const isUnfinished = payer === nobody && !body.isDone;
+      tenant = isUnfinished ? 'unfinished forms' : payer.tenant;
+      if (isUnfinished) {
+        // Their senders are unknown, so only its age tells a stalled form from an honest one.
+        if (isFull && unfinished.size >= fewMax) unfinished.values().next().value?.();
+        unfinished.add(displace);
+      }
       ofTenants.tryTake(tenant);
-      if (isFull && arrival.caller === undefined) {
+      if (isFull && arrival.caller === undefined && !isUnfinished) {
         address = exchange.peer?.remoteAddress ?? '';
         ofAddresses.tryTake(address);
       }
@@ -55,8 +71,9 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       turn = own;
       currentTransfer()?.chargeTo(tenant, () => own.pause());
       const ofAddress = address === undefined ? 0 : ofAddresses.heldBy(address);
-      const isTooMany = isFull && Math.max(ofTenants.heldBy(tenant), ofAddress) > fewMax;
-      if (isTooMany || exchange.keepConnection?.(tenant) === false) {
+      const isTooMany =
+        isFull && !isUnfinished && Math.max(ofTenants.heldBy(tenant), ofAddress) > fewMax;
+      if (isTooMany || (!isUnfinished && exchange.keepConnection?.(tenant) === false)) {
         leave();
         return own.refuse(
           'concurrency',
