@@ -23,6 +23,8 @@ export interface Identity {
   readonly reseller: boolean;
   /** For a token with access rules: whether they allow the request. */
   readonly permits?: (line: RequestLine) => boolean;
+  /** For a token that an access key obtained: the key's SHA-256, in hexadecimal. */
+  readonly accessKeyHash?: string;
   /** Milliseconds since 1970; undefined for keys that do not expire. */
   readonly expiresMs: number | undefined;
   /** IAM policies as JSON, which replace roles. Absent for Keystone users. */

@@ -313,7 +313,10 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     // A bucket may have the name of a health check.
     const isCheck = isProbe && trace.bucket === undefined;
     const reply = handled ?? unanswered;
-    ended?.({ exchange, trace, reply, body, responseMs, isAborted, isHealthCheck: isCheck });
+    const whole = { exchange, trace, reply, body, responseMs, isAborted, isHealthCheck: isCheck };
+    // Otherwise the record would lack the objects that are deleted after the client has left.
+    if (trace.work !== undefined) void trace.work.then(() => ended?.(whole));
+    else ended?.(whole);
   };
 }
 

@@ -24,8 +24,9 @@ export interface RequestFilter {
 }
 
 /** How a key is logged that is not valid. It may be a secret that was typed in its place. */
-export const keyDigest = (accessKey: string): string =>
-  `sha256:${hash('sha256', accessKey).slice(0, 16)}`;
+export const keyDigest = (accessKey: string): string => digestOfHash(hash('sha256', accessKey));
+
+export const digestOfHash = (hex: string): string => `sha256:${hex.slice(0, 16)}`;
 
 /** False if no record of the block with this JSON matches. Much cheaper than parsing it. */
 export function mayMatch(json: Buffer, filter: RequestFilter): boolean {
@@ -47,10 +48,13 @@ export function matcherOf(filter: RequestFilter): (record: RequestRecord) => boo
   const action = filter.action?.toLowerCase().replace(/^s3:/, '');
   const isAmong = (wanted: string | undefined, ...texts: (string | undefined)[]) =>
     wanted === undefined || texts.includes(wanted);
+  const isAction = (does: string) => {
+    const name = does.toLowerCase().replace(/^s3:/, '');
+    // Further objects have the name of a permission, which is another one for a version.
+    return isAmong(action, name, name.replace(/objectversion$/, 'object'));
+  };
   const isWanted = (does: string, inBucket: string, object: string) =>
-    isAmong(action, does.toLowerCase().replace(/^s3:/, '')) &&
-    isAmong(bucket, inBucket) &&
-    object.startsWith(prefix);
+    isAction(does) && isAmong(bucket, inBucket) && object.startsWith(prefix);
   const isInSpan = (atMs: number) => atMs >= sinceMs && atMs <= untilMs;
   return (one) =>
     isAmong(id, one.id) &&

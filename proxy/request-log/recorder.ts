@@ -8,6 +8,7 @@ import { type SlowCalls, slowCallMsMin } from '#common/work/slow-calls';
 import type { Identity } from '../authenticator.ts';
 import type { Ended, Trace } from '../exchange.ts';
 import { type CallerRow, encodeBlock, type RequestStream } from './blocks.ts';
+import { digestOfHash } from './filter.ts';
 import { cut, rareFieldsOf, requestIdOf } from './rare-fields.ts';
 
 export interface RecorderParts {
@@ -26,6 +27,12 @@ const allowedSize = 2 * 1024 * 1024;
 const periodMs = 3_600_000;
 
 const microseconds = (ms: number): number => Math.round(ms * 1000);
+
+function keyOf({ caller, claimedKey = '' }: Trace): string {
+  const ofToken = caller?.identity?.accessKeyHash;
+  if (ofToken !== undefined) return digestOfHash(ofToken);
+  return caller?.session?.base ?? caller?.accessKey ?? claimedKey;
+}
 
 class OpenBatch {
   readonly baseMs: number;
@@ -87,9 +94,9 @@ export class RequestRecorder {
       requestIdOf(ended),
       api,
       exchange.method,
-      trace.operation === 'unknown' ? '' : (trace.operation ?? ''),
+      trace.operation === 'unknown' ? '' : (trace.queryAction ?? trace.operation ?? ''),
       reply.status,
-      caller?.session?.base ?? caller?.accessKey ?? trace.claimedKey ?? '',
+      keyOf(trace),
       exchange.peer?.remoteAddress ?? '',
       cut(account),
       cut(bucket),

@@ -1,11 +1,18 @@
 /** What the request log says of real S3 and Swift requests. */
 import { createHash, createHmac } from 'node:crypto';
 import * as http from 'node:http';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { systemClock } from '#common';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { silentLogger, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { blueKey, type S3TestServer, startS3TestServer } from '../s3/testing/s3-test-server.ts';
+import { withRates } from '#objects';
+import { askIam, createIamUser, signerOf } from '../s3/testing/iam-client.ts';
+import {
+  blueKey,
+  type S3TestServer,
+  startS3TestServer,
+  testAuthenticator,
+} from '../s3/testing/s3-test-server.ts';
 import { type Call, send, signCall } from '../s3/testing/signed-client.ts';
 import { memoryRequestLog } from '../testing/request-log.ts';
 import { ratesOf } from './rates.ts';
@@ -15,7 +22,12 @@ const token = { 'x-auth-token': 'token-blue' };
 let world: S3TestServer;
 
 beforeAll(async () => {
-  world = await startS3TestServer({ requests: recorder });
+  const validateToken = async (given: string) => {
+    const identity = await testAuthenticator.validateToken(given.replace('-of-key', ''));
+    const accessKeyHash = createHash('sha256').update('TOKENKEY').digest('hex');
+    return identity && given.endsWith('-of-key') ? { ...identity, accessKeyHash } : identity;
+  };
+  world = await startS3TestServer({ requests: recorder, authenticator: { validateToken } });
   await send(world, { method: 'PUT', path: '/papers' });
   await send(world, { method: 'PUT', path: '/papers/a', body: 'text' });
 });
@@ -63,6 +75,61 @@ test('copies and bulk deletions name their other objects, and a search finds tho
   expect(bulk.action).toBe('BulkDelete');
   const found = await find({ action: 'DeleteObject', bucket: 'papers', prefix: 'c' });
   expect(found.map(({ id }) => id)).toEqual([deletion.id, bulk.id]);
+});
+
+test('a search for deletions finds those of versions in a bulk request', async () => {
+  const body = '<Delete><Object><Key>v</Key><VersionId>null</VersionId></Object></Delete>';
+  const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
+  const { id } = await byS3({ method: 'POST', path: '/papers?delete', body, headers });
+  expect(await find({ action: 'DeleteObject', prefix: 'v' })).toMatchObject([{ id }]);
+});
+
+test('a bulk deletion whose client has left is logged with all its objects', async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const { accounts, quotas } = world.objects;
+  await accounts.update('AUTH_blue', ({ system }) => ({
+    system: withRates(system, { requests: 1e6 }, 'held'),
+  }));
+  await accounts.peek('AUTH_blue');
+  await bySwift('/held', { method: 'PUT', headers: token });
+  const [held, left] = [Promise.withResolvers<number>(), Promise.withResolvers<void>()];
+  vi.spyOn(quotas, 'spend').mockReturnValue(held.promise);
+  vi.spyOn(silentLogger, 'info').mockImplementation(() => left.resolve());
+  // Heartbeats are due at once.
+  const after = systemClock.after.bind(systemClock);
+  vi.spyOn(systemClock, 'after').mockImplementation((ms, run) =>
+    after(ms === 10_000 ? 1 : ms, run),
+  );
+  const url = `${world.swift}/AUTH_blue?bulk-delete`;
+  const request = http.request(url, { method: 'POST', headers: token, agent: false });
+  request.end(Array.from({ length: 40 }, (_, at) => `held/${at}`).join('\n'));
+  const response = await new Promise<http.IncomingMessage>((got) => request.on('response', got));
+  response.destroy();
+  await left.promise;
+  await find();
+  held.resolve(0);
+  const record = await recordOf(response.headers['x-trans-id']);
+  expect([record.is_aborted, record.others?.length]).toEqual([true, 40]);
+});
+
+test("a search by key finds its tokens' requests in both APIs", async () => {
+  const headers = { 'x-auth-token': 'token-blue-of-key' };
+  const swift = await bySwift('/papers/a', { headers });
+  const s3 = await byS3({ path: '/papers/a', headers, anonymous: true });
+  expect(await find({ key: 'TOKENKEY' })).toMatchObject([{ id: swift.id }, { id: s3.id }]);
+});
+
+test('a search by key names its IAM calls, and finds its sessions after it has ended', async () => {
+  const user = await createIamUser(world, 'leaky');
+  const AccessKeyId = user.key?.accessKey ?? '';
+  const session = signerOf(await askIam(world, { Action: 'GetSessionToken' }, user));
+  const inactive = { UserName: 'leaky', AccessKeyId, Status: 'Inactive' };
+  await askIam(world, { Action: 'UpdateAccessKey', ...inactive });
+  const { text, headers } = await send(world, { path: '/papers/a', ...session });
+  expect(text).not.toContain(AccessKeyId);
+  const { id } = await recordOf(headers['x-amz-request-id']);
+  const expected = [{ action: 'GetSessionToken' }, { id, status: 403 }];
+  expect(await find({ key: AccessKeyId })).toMatchObject(expected);
 });
 
 test('no record holds a signature, a token or a key of encryption', async () => {

@@ -18,6 +18,13 @@ test('loads no library of the control plane', () => {
   ).toBeNull();
 });
 
+test('a token names the key that obtained it', async () => {
+  const user = { id: 'u', name: 'ann', domain: { id: 'default' } };
+  const info = { user, scope: { kind: 'system' }, roles: [], accessKeyHash: 'ab' };
+  const source = new Proxy({} as ObjectIdentity, { get: () => async () => info });
+  expect(await adaptIdentity(source).validateToken('token')).toMatchObject({ accessKeyHash: 'ab' });
+});
+
 test.each([
   ['admin', false, true],
   ['admin@oslo', true, true],

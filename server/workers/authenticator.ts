@@ -116,7 +116,9 @@ export function adaptIdentity(source: ObjectIdentity): Authenticator {
     },
     async validateToken(token, line) {
       const info = await source.validateToken(token, line && { service: 'object-store', ...line });
-      return info && identityOf(info, info.expiresAtUs);
+      if (info === undefined) return undefined;
+      const { accessKeyHash } = info;
+      return { ...identityOf(info, info.expiresAtUs), ...(accessKeyHash && { accessKeyHash }) };
     },
     async s3Secret(accessKey) {
       const access = await source.s3Secret(accessKey);

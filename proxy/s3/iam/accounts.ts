@@ -311,7 +311,7 @@ export class Accounts implements AccountKeys {
   private async getBase(accessKey: string): Promise<AccessKey> {
     const { authenticator } = this.options;
     const base = (await authenticator.s3Secret(accessKey)) ?? (await this.findUserKey(accessKey));
-    if (base === undefined) throw new S3Failure('InvalidAccessKeyId');
+    if (base === undefined) throw new S3Failure('InvalidAccessKeyId', { invalidKey: accessKey });
     return base;
   }
 

@@ -53,6 +53,7 @@ export const queryApi: Dispatch = async (request, services) => {
     if (accounts === undefined || service === undefined)
       throw new IamFailure('InvalidAction', `Could not find operation ${action.slice(0, 100)}`);
     namespace = namespaces[service];
+    request.trace.queryAction = action;
     const inner = await run(request, { ...services, accounts }, form);
     const meta = wrap('ResponseMetadata', element('RequestId', request.requestId));
     // Clients expect the result element even if it is empty.

@@ -9,12 +9,15 @@ export interface S3FailureOptions {
   readonly details?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly cause?: unknown;
+  /** The access key that is not valid. Only the request log gets it. */
+  readonly invalidKey?: string;
 }
 
 export class S3Failure extends Failure {
   readonly s3Code: S3Code;
   readonly details: Readonly<Record<string, string>>;
   readonly headers: Readonly<Record<string, string>>;
+  readonly invalidKey: string | undefined;
 
   constructor(code: S3Code, options: S3FailureOptions = {}) {
     const { kind, message } = errorTable[code];
@@ -22,6 +25,7 @@ export class S3Failure extends Failure {
     this.s3Code = code;
     this.details = options.details ?? {};
     this.headers = options.headers ?? {};
+    this.invalidKey = options.invalidKey;
   }
 }
 

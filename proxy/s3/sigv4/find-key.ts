@@ -65,8 +65,9 @@ async function loadKey(
 
 /** For the request log: the access key with which a request failed to authenticate. */
 export function claimedKeyOf(error: unknown): string | undefined {
-  const key = error instanceof S3Failure ? error.details.AWSAccessKeyId : undefined;
-  if (key === undefined || !(error instanceof S3Failure)) return undefined;
+  if (!(error instanceof S3Failure)) return undefined;
+  const key = error.invalidKey ?? error.details.AWSAccessKeyId;
+  if (key === undefined) return undefined;
   return error.s3Code === 'SignatureDoesNotMatch' ? key : keyDigest(key);
 }
 

@@ -29,6 +29,7 @@ export function createBulk(services: SwiftServices): SwiftStage {
 
 /** Long deletions send heartbeats. */
 function reported(services: SwiftServices, { exchange }: SwiftRequest, work: Promise<Reply>) {
+  if (exchange.trace) exchange.trace.work = Promise.allSettled([work]);
   return replyOrHeartbeat(services, reportFormat(exchange), work);
 }
 
