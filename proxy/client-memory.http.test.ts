@@ -75,6 +75,22 @@ test("the anonymous clients of one bucket leave memory to another bucket's", asy
   }
   const { status } = await send(world, { method: 'PUT', path: '/quiet/a', anonymous: true, body });
   expect([status, transfers.waiting]).toEqual([200, 1]);
+  expect(memory.connections.busy.heldBy('AUTH_blue/busy')).toBeGreaterThan(0);
+});
+
+test("stalled forms get one address's share, whichever buckets they name", async () => {
+  const statuses: string[] = [];
+  const headers = { 'content-type': 'multipart/form-data; boundary=x', expect: '100-continue' };
+  for (const [bucket, count] of [18, 3, 2, 1].entries()) {
+    const path = `/private-${bucket}`;
+    await send(world, { method: 'PUT', path });
+    for (let at = 0; at < count; at++) {
+      stallUpload(statuses, { method: 'POST', path, headers, anonymous: true });
+      await new Promise((resolve) => sockets.at(-1)?.once('data', resolve));
+    }
+  }
+  expect(statuses.filter((status) => status === '100').length).toBe(18);
+  expect([memory.transfers.inUse / mib, memory.connections.busy.inUse]).toEqual([4.5, 0]);
 });
 
 test('idle connections make room for a request', async () => {

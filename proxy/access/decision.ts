@@ -103,6 +103,8 @@ export interface AccessTrace {
   account?: string | undefined;
   /** It was allowed to do something there. */
   isAllowed?: true;
+  /** Called when `isAllowed` is first set. */
+  onAllowed?: (() => void) | undefined;
   /** A signature admitted it, in place of an identity. */
   isGranted?: true;
   /** The last one. */

@@ -10,7 +10,10 @@ export function enforce(principal: Principal, action: Action, resource: Resource
   if (decision.effect !== 'allow') trace.refusal = { caller, action, resource, decision };
   else {
     if (caller.grant !== undefined) trace.isGranted = true;
-    if (isAddressed(trace, resource)) trace.isAllowed = true;
+    if (trace.isAllowed !== true && isAddressed(trace, resource)) {
+      trace.isAllowed = true;
+      trace.onAllowed?.();
+    }
     noteObject(trace, action, resource);
   }
   return decision;

@@ -36,6 +36,7 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
     const release = () => {
       turn?.pause();
       unfinished.delete(displace);
+      if (exchange.trace?.onAllowed) exchange.trace.onAllowed = undefined;
       if (tenant !== undefined) ofTenants.release(tenant);
       if (address !== undefined) ofAddresses.release(address);
       tenant = address = undefined;
@@ -69,11 +70,12 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       }
       const own = new RequestTurn(admission, exchange, payer);
       turn = own;
-      currentTransfer()?.chargeTo(tenant, () => own.pause());
+      const isUnproven = arrival.caller === undefined && !body.isDone;
+      const hasRoom = chargeMemory(exchange, own, { tenant, isUnproven });
       const ofAddress = address === undefined ? 0 : ofAddresses.heldBy(address);
       const isTooMany =
         isFull && !isUnfinished && Math.max(ofTenants.heldBy(tenant), ofAddress) > fewMax;
-      if (isTooMany || (!isUnfinished && exchange.keepConnection?.(tenant) === false)) {
+      if (isTooMany || !hasRoom) {
         leave();
         return own.refuse(
           'concurrency',
@@ -105,6 +107,27 @@ export function createAdmissionStage(options: PipelineOptions): Stage {
       leave();
     }
   };
+}
+
+/**
+ * False if the tenant has too many connections. An anonymous body stays with its address until it
+ * is allowed, since the name of each bucket would give a stalled client a further share.
+ */
+function chargeMemory(
+  exchange: Exchange,
+  turn: RequestTurn,
+  { tenant, isUnproven }: { readonly tenant: string; readonly isUnproven: boolean },
+): boolean {
+  const transfer = currentTransfer();
+  transfer?.chargeTo(isUnproven ? transfer.tenant : tenant, () => turn.pause());
+  if (!isUnproven) return exchange.keepConnection?.(tenant) !== false;
+  if (exchange.trace)
+    exchange.trace.onAllowed = () => {
+      transfer?.chargeTo(tenant, () => turn.pause());
+      // Beyond its tenant's share, the connection may be closed for room, like an idle one.
+      exchange.keepConnection?.(tenant);
+    };
+  return true;
 }
 
 function costOf({ method }: Exchange, { hasKey }: Arrival): number {
