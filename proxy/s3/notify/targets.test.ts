@@ -9,3 +9,10 @@ test("a target's project names count only in the default domain", async () => {
   expect(await isListed('admin', 'acme')).toBe(false);
   expect(await isListed('shop', 'default')).toBe(false);
 });
+
+test('#projects= after other options lists projects, and leaves the token as it is', () => {
+  expect(parseTarget('hook=http://127.0.0.1:9/#token=a#b#projects=shop')).toMatchObject({
+    authorization: 'Bearer a#b',
+    projects: ['shop'],
+  });
+});

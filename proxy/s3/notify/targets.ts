@@ -97,7 +97,8 @@ export function parseTarget(text: string): TargetSetting {
 
 /** Unlike in a query, `+` is itself, as in base64. */
 function optionsOf({ hash }: URL): Readonly<Record<string, string | undefined>> {
-  const pairs = hash === '' ? [] : hash.slice(1).split('&');
+  // `#projects=` gets appended to targets that have options already, and is no part of a token.
+  const pairs = hash === '' ? [] : hash.slice(1).split(/&|#(?=projects=)/);
   return Object.fromEntries(
     pairs.map((pair) => {
       const [name = '', ...value] = pair.split('=');
