@@ -32,6 +32,8 @@ export interface Bucket {
 }
 
 const projectOf = (account: string): string => account.replace(/^AUTH_/, '');
+/** A project's name may begin with `AUTH_` too. */
+const referenceOf = (typed: string): string => typed.replace(/^AUTH_(?=[\da-f]{32,64}$)/, '');
 const ofProject = ({ id, name }: Named) => ({ project: name, project_id: id });
 
 export function bucketCalls(
@@ -80,7 +82,7 @@ export function bucketCalls(
       // A refused name must not leave a new project behind.
       checkBucketName(container);
       await refuseTaken(parts, container);
-      const owner = await operator.ensureProject(projectOf(project ?? parts.admin.project));
+      const owner = await operator.ensureProject(referenceOf(project ?? parts.admin.project));
       const bucket = { account: accountOf(owner.id), container, owner };
       await buckets.create(bucket, quotaOf(limits), access ?? 'off', code);
       return await show(bucket);
@@ -174,7 +176,7 @@ function quotaOf({ quotaBytes, quotaObjects }: { quotaBytes?: number; quotaObjec
 
 /** An ID is accepted without its project, since the buckets of a deleted project remain. */
 async function getOwner(operator: Identity['operator'], project: string): Promise<Named> {
-  const id = projectOf(project);
+  const id = referenceOf(project);
   if (!isProjectId(id)) return await operator.get('project', id);
   return (await operator.find('project', id)) ?? { id, name: id };
 }
