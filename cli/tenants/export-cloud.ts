@@ -20,9 +20,11 @@ function omitImplied({ users, projects, administrator }: Cloud): void {
       const isOwn = user.startsWith(`${project}:`) && iamUsers?.has(name);
       return isOwn && !users.has(name) && name !== administrator ? name : user;
     };
-    for (const bucket of buckets?.values() ?? [])
+    for (const bucket of buckets?.values() ?? []) {
+      if (bucket.public === undefined) bucket.website = undefined;
       bucket.grants = new Map(
         [...(bucket.grants ?? [])].map(([user, right]) => [shortened(user), right]),
       );
+    }
   }
 }

@@ -30,6 +30,8 @@ export interface Cloud {
   readonly matching: WeakSet<User | Key>;
   /** What the file cannot describe. */
   readonly undescribed: string[];
+  /** What admits others to a bucket besides its grants, its policy and `public`. */
+  readonly otherAcls: WeakMap<Bucket, readonly string[]>;
   readonly policyOf: (json: string) => Policy;
 }
 
@@ -87,7 +89,10 @@ async function readProjects(call: Call): Promise<Cloud> {
     projects: new Map(
       entries.map(({ name, limits }) => [name, { quotas: quotasOf(limits, defaults) }]),
     ),
-    ...{ users: new Map(), administrator, projectIds, defaults, undescribed: [] },
+    ...{ users: new Map(), administrator, projectIds, defaults, otherAcls: new WeakMap() },
+    undescribed: entries.flatMap((one) =>
+      one.is_disabled ? `project ${one.name}: it is disabled` : [],
+    ),
     ...{ volumeIds: new WeakMap(), ambiguous: new Set(), matching: new WeakSet() },
     policyOf: namingProjects(projectIds),
   };
@@ -167,22 +172,33 @@ async function readBuckets(call: Call, cloud: Cloud, { project, names, iam }: Bu
   do {
     const page = await call('tenant-bucket-list', { project, marker });
     for (const one of page.buckets) {
+      const acls = [...one.acls];
+      const grants = new Map<string, 'read' | 'write'>();
+      for (const { user_id, read_only } of [...one.grants, ...(ofIam.get(one.name) ?? [])]) {
+        // A Swift client may have written the user's name.
+        const user = names.get(user_id) ?? (cloud.users.has(user_id) ? user_id : undefined);
+        if (user === undefined) acls.push(`the grant to ${user_id}`);
+        else if (grants.get(user) !== 'write') grants.set(user, read_only ? 'read' : 'write');
+      }
       const others = isBucketName(one.name) ? one.others : ['a Swift container without an S3 name'];
-      for (const what of others) cloud.undescribed.push(`bucket ${one.name}: ${what}`);
-      const grants = [...one.grants, ...(ofIam.get(one.name) ?? [])].flatMap((grant) => {
-        const user = names.get(grant.user_id);
-        if (user === undefined)
-          cloud.undescribed.push(`bucket ${one.name}: the grant to ${grant.user_id}`);
-        return user === undefined ? [] : [[user, grant.read_only ? 'read' : 'write'] as const];
-      });
+      const closed = isClosedSite(one) ? ['its website, since the bucket is not public'] : [];
+      for (const what of [...others, ...closed, ...acls])
+        cloud.undescribed.push(`bucket ${one.name}: ${what}`);
       const policy = one.policy === null ? null : cloud.policyOf(one.policy);
-      if (isBucketName(one.name))
-        buckets.set(one.name, { ...settingsOf(one), grants: new Map(grants), policy });
+      const bucket = { ...settingsOf(one), grants, policy };
+      cloud.otherAcls.set(bucket, acls);
+      if (isBucketName(one.name)) buckets.set(one.name, bucket);
     }
     marker = page.next;
   } while (marker);
   return buckets;
 }
+
+const accessOf = (one: BucketSettings) =>
+  (['off', 'read', 'list'] as const).find((level) => level === one.public);
+
+/** Without `public`, `website: on` would open all of its objects on another cloud. */
+const isClosedSite = (one: BucketSettings) => one.is_website && accessOf(one) === undefined;
 
 function settingsOf(one: BucketSettings): Bucket {
   return {
@@ -199,7 +215,7 @@ function settingsOf(one: BucketSettings): Bucket {
     expireVersionsDays: one.expire_versions_days,
     encryption: one.is_encrypted,
     website: one.is_website,
-    public: (['off', 'read', 'list'] as const).find((level) => level === one.public),
+    public: accessOf(one),
     cors: one.cors_origins,
     lifecycle: new Map(one.lifecycle_rules.map(({ id, ...rule }) => [id, rule])),
     tags: new Map(one.tags),

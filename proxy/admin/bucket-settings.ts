@@ -2,15 +2,22 @@
 import { inParallel, isFailure } from '#common';
 import {
   type Container,
+  type Fields,
+  isPublicGrant,
   type ObjectService,
   publicAccessField,
   type Rates,
   ratesIn,
   versioningOf,
 } from '#objects';
-import { entriesOf } from '../access/entries.ts';
-import { shownText, storedIn } from '../access/names/bind-names.ts';
-import { policyField, rightsOf, withStatements } from '../s3/access/bucket-rights.ts';
+import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
+import { shownFields, shownText, storedIn } from '../access/names/bind-names.ts';
+import {
+  areAclsEnabled,
+  policyField,
+  rightsOf,
+  withStatements,
+} from '../s3/access/bucket-rights.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
 import { ownOptionsOf } from '../s3/config/bucket-options.ts';
 import { Accounts, type AccountsOptions } from '../s3/iam/accounts.ts';
@@ -25,6 +32,8 @@ export interface BucketSettings
   readonly disks: 'ssd' | 'hdd' | null;
   readonly rates: Rates | null;
   readonly policy: string | null;
+  /** The entries of its ACLs that neither `grants` nor `public` shows. */
+  readonly acls: readonly string[];
 }
 
 const pageMax = 200;
@@ -33,6 +42,39 @@ const readsInFlightMax = 16;
 /** `public: off` does not block a policy that admits by address, so it is met beside one. */
 const blockable = (bucket: Container): Container =>
   rightsOf(bucket).isPolicyPublic ? bucket : withStatements(bucket, () => false);
+
+/** `off` promises Block Public Access too, so a bucket that is merely closed does not meet it. */
+function accessOf(bucket: Container, ofAccount: Fields): BucketState['public'] {
+  const level = aclAccessOf(bucket) ?? publicLevelOf(blockable(bucket), ofAccount);
+  return level === 'off' && !isBlocked(bucket) ? 'per-object' : level;
+}
+
+const isBlocked = (bucket: Container): boolean =>
+  Object.values(rightsOf(bucket).publicAccess).every(Boolean);
+
+/** Without the warning, an export would open the bucket on another cloud. */
+function blocksOf(bucket: Container, access: BucketState['public']): string[] {
+  const { isPolicyPublic, publicAccess } = rightsOf(bucket);
+  const matters = isBlocked(bucket) || (isPolicyPublic && publicAccess.restrictPublicBuckets);
+  return matters && access !== 'off' ? ['Block Public Access'] : [];
+}
+
+function otherAclsOf(bucket: Container): string[] {
+  const rights = rightsOf(bucket);
+  const { acl, publicAccess } = rights;
+  const counts = (isPublic: boolean) => !isPublic || !publicAccess.ignorePublicAcls;
+  const ofSwift = (field: string, shown: readonly string[]) =>
+    entriesOf(bucket.system, field)
+      .filter((one) => counts(isPublicEntry(one)) && !shown.includes(one))
+      .filter((one) => !one.startsWith('*:') || isPublicEntry(one))
+      .map((one) => `the entry ${one} of the ${field === readAclField ? 'read' : 'write'} ACL`);
+  const ofS3 = (areAclsEnabled(rights) ? acl.grants : [])
+    .filter((one) => one.grantee.id !== acl.owner && counts(isPublicGrant(one)))
+    .map(
+      ({ grantee, permission }) => `${permission} for ${grantee.id ?? grantee.group} in the S3 ACL`,
+    );
+  return [...ofSwift(readAclField, ['.r:*', '.rlistings']), ...ofSwift(writeAclField, []), ...ofS3];
+}
 
 export function bucketSettings(service: ObjectService, options: AccountsOptions) {
   const { containers, conversions } = service;
@@ -58,11 +100,19 @@ export function bucketSettings(service: ObjectService, options: AccountsOptions)
         });
         if (bucket === undefined) return;
         const { erasure_code, disks } = await conversions.show(bucket);
+        const shown = {
+          ...bucket,
+          system: await withAccounts((one) =>
+            shownFields(one.nameSources, bucket, [readAclField, writeAclField]),
+          ),
+        };
+        const access = accessOf(bucket, metadata);
+        const own = ownOptionsOf(bucket);
         buckets.push({
-          ...{ name, quota: quotaIn(bucket.metadata), grants: grantsOf(bucket) },
-          public: aclAccessOf(bucket) ?? publicLevelOf(blockable(bucket), metadata),
+          ...{ name, quota: quotaIn(bucket.metadata), grants: grantsOf(shown) },
+          ...{ public: access, acls: otherAclsOf(shown) },
           versioning: versioningOf(bucket),
-          ...ownOptionsOf(bucket),
+          ...{ ...own, others: [...own.others, ...blocksOf(bucket, access)] },
           ...{ erasure_code, disks },
           rates: rates.get(name) ?? null,
           policy: await policyOf(bucket),

@@ -16,6 +16,9 @@ interface Subject {
 
 type Settings = Difference<typeof bucketSettings>;
 
+const { website, public: access, ...closedSettings } = bucketSettings;
+const openingSettings = { website, public: access };
+
 export function planBuckets(plan: Plan): void {
   const { projects } = plan.cloud;
   const owners = new Map<string, string>();
@@ -47,8 +50,6 @@ function planBucket(plan: Plan, subject: Subject): void {
   const { project, container, wanted, present } = subject;
   const named = { project, container };
   refuseContradictions(plan, subject);
-  const settings = plan.compare(bucketSettings, wanted, present);
-  const { changed, details, asks } = settings;
   const line = plan.file.lineOf(wanted, 'policy');
   const policy = findPolicyChange(plan, {
     wanted: wanted.policy,
@@ -57,6 +58,19 @@ function planBucket(plan: Plan, subject: Subject): void {
     bucket: container,
   });
   const isOpened = wanted.public !== 'off';
+  // The policy may deny what opening the bucket allows, and the run may stop between the two.
+  const opensLate =
+    isOpened &&
+    Boolean(wanted.public ?? wanted.website) &&
+    wanted.policy !== null &&
+    policy !== undefined;
+  const settings: Settings = plan.compare(
+    opensLate ? closedSettings : bucketSettings,
+    wanted,
+    present,
+  );
+  const { changed, details, asks } = settings;
+  if (opensLate) planOpening(plan, subject);
   // A website opens the bucket, and so does a policy, unless the same change says otherwise.
   if (changed.website !== undefined || (policy?.isPublic && !isOpened))
     changed.public = wanted.public;
@@ -81,6 +95,16 @@ function planBucket(plan: Plan, subject: Subject): void {
         ...(policy.isByAddress ? ['it admits anyone from the addresses that it names'] : []),
       ],
       make: (call) => call('tenant-policy-set', { ...named, policy: policy.render(), isOpened }),
+    });
+}
+
+function planOpening(plan: Plan, { project, container, wanted, present }: Subject): void {
+  const { changed, details, asks } = plan.compare(openingSettings, wanted, present);
+  const options = { website: changed.website, access: wanted.public };
+  if (details.length > 0)
+    plan.changes.push({
+      ...{ action: 'change', kind: 'bucket', name: container, details, asks, isLate: true },
+      make: (call) => call('bucket-set', { project, container, ...options }),
     });
 }
 
@@ -214,6 +238,8 @@ function planGrants(plan: Plan, { project, container, wanted, present }: Subject
   }
   for (const user of present?.grants?.keys() ?? [])
     if (!named.has(user)) plan.prune(change(user, null));
+  for (const entry of plan.cloud.otherAcls.get(present ?? {}) ?? [])
+    plan.omitted.push(`${entry} of bucket ${container}`);
 }
 
 /** The file's own users come first, so that a user of the same name elsewhere gets nothing. */

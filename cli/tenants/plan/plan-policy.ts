@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '#common/input/bad-input';
 import { parsePolicy } from '#proxy/s3/access/policy-document';
 import { admitsByAddress, isPublicPolicy } from '#proxy/s3/access/public-policy';
+import type { Tenants } from '../file/declarations.ts';
 import { attempt } from '../file/forms.ts';
 import { type Policy, renderPolicy } from '../file/policy.ts';
 import type { Change, Plan } from './plan.ts';
@@ -32,7 +33,11 @@ export function findPolicyChange(
   if (wanted === undefined || (wanted === null && !present)) return undefined;
   if (wanted === null) return { action: 'remove', isPublic: false, render: () => null };
   const document = plan.cloud.policyOf(JSON.stringify(wanted));
-  if (isDeepStrictEqual(document, present)) return undefined;
+  // A stored name is bound to its former user, and must be stored again for a new one.
+  const isRebound = principalsIn(JSON.stringify(document)).some(
+    (user) => hasUser(plan.file.tenants, user) && !hasUser(plan.cloud, user),
+  );
+  if (isDeepStrictEqual(document, present) && !isRebound) return undefined;
   let isPublic = false;
   let isByAddress = false;
   const check = () => {
@@ -51,14 +56,20 @@ export function findPolicyChange(
   return { action: present ? 'change' : 'create', isPublic, isByAddress, render };
 }
 
+function principalsIn(json: string) {
+  const principals = json.match(/"Principal":\{"AWS":(\[[^\]]*\]|"[^"]*")/g)?.join() ?? '';
+  const users = principals.matchAll(/iam::\$\{project:([^}]+)\}:user\/([^"*?/]+)"/g);
+  return [...users].map(([arn, project = '', name = '']) => ({ arn, project, name }));
+}
+
+const hasUser = ({ users, projects }: Tenants, user: { project: string; name: string }) =>
+  users?.has(user.name) || projects?.get(user.project)?.iamUsers?.has(user.name);
+
 /** The cloud would refuse such a principal too, but only after other changes were made. */
 function refuseMissingUsers({ file, cloud }: Plan, json: string, replaced: string): void {
-  const principals = json.match(/"Principal":\{"AWS":(\[[^\]]*\]|"[^"]*")/g)?.join() ?? '';
-  const users = /iam::\$\{project:([^}]+)\}:user\/([^"*?/]+)"/g;
-  for (const [arn, project = '', name = ''] of principals.matchAll(users)) {
-    const exists = [file.tenants, cloud].some(
-      (one) => one.users?.has(name) || one.projects?.get(project)?.iamUsers?.has(name),
-    );
+  for (const user of principalsIn(json)) {
+    const { arn, project, name } = user;
+    const exists = hasUser(file.tenants, user) || hasUser(cloud, user);
     if (!exists && name !== cloud.administrator && !replaced.includes(arn))
       throw badInput(`project ${project} has no user ${name}. Add it, or correct the name`);
   }

@@ -44,6 +44,8 @@ function planProject(plan: Plan, name: string, { quotas }: Project): void {
       'the cloud keeps its own data in the project service. Choose another name',
     );
   const present = cloud.projects.get(name);
+  if (present === undefined && /^(AUTH_)?[\da-f]{32}$/.test(name))
+    plan.refuse(file.tenants.projects, name, `${name} is an ID. Write the name of the project`);
   const limits: Record<string, number | null> = {};
   const details: string[] = [];
   for (const [key, wanted] of quotas ?? []) {

@@ -40,6 +40,7 @@ export function planUsers(plan: Plan, caller: string | undefined): void {
     ),
   ];
   refuseSharedKeys(plan, subjects);
+  refuseOtherCase(plan, subjects);
   const principals = usersInPolicies(plan);
   for (const subject of subjects) {
     const { wanted, iam, reference } = subject;
@@ -85,6 +86,20 @@ function refuseSharedKeys(plan: Plan, subjects: readonly Subject[]): void {
           `the access key ${key} belongs to ${holder}. Choose another`,
         );
     }
+}
+
+/** IAM does not tell names apart by their case. */
+function refuseOtherCase(plan: Plan, subjects: readonly Subject[]): void {
+  const ofIam = subjects.filter(({ iam }) => iam !== undefined);
+  for (const same of Map.groupBy(ofIam, (one) => `${one.iam}:${one.name.toLowerCase()}`).values()) {
+    const holder = same.find(({ present }) => present) ?? same[0];
+    for (const { iam = '', name } of same.filter((one) => one !== holder))
+      plan.refuse(
+        plan.file.tenants.projects?.get(iam)?.iamUsers,
+        name,
+        `IAM takes ${name} for ${holder?.name}. Write that, or choose another name`,
+      );
+  }
 }
 
 function usersInPolicies({ file }: Plan): Set<string> {
@@ -162,6 +177,10 @@ function planRoles(plan: Plan, subject: Subject, { roles }: User): void {
       plan.changes.push(roleChange(subject, project, role));
 }
 
+const losesRole = ({ prunes }: Plan, { wanted, present }: Subject, project: string): boolean =>
+  present?.roles?.has(project) === true &&
+  (wanted?.roles?.has(project) ? wanted.roles.get(project) === null : prunes);
+
 function planKey(plan: Plan, subject: Subject, key: string, wanted: Key): void {
   const { name, iam, reference } = subject;
   const present = subject.present?.keys?.get(key);
@@ -171,7 +190,9 @@ function planKey(plan: Plan, subject: Subject, key: string, wanted: Key): void {
     subject.wanted,
     subject.wanted?.roles?.size ? undefined : subject.present,
   );
-  const project = wanted.project ?? present?.project ?? iam ?? (other ? undefined : only);
+  const byDefault = iam ?? (other ? undefined : only);
+  const moved = losesRole(plan, subject, present?.project ?? '') ? byDefault : undefined;
+  const project = wanted.project ?? moved ?? present?.project ?? byDefault;
   if (project === undefined)
     plan.refuse(
       subject.wanted?.keys,
@@ -182,7 +203,12 @@ function planKey(plan: Plan, subject: Subject, key: string, wanted: Key): void {
     plan.refuse(wanted, 'project', `there is no project ${project}. Add it under projects`);
   const { name: keyName, expires } = keyFields;
   const fields = { name: keyName, expires, project: projectKeyFields.project };
-  const { changed, details, asks } = plan.compare(fields, wanted, present);
+  const { changed, details, asks } = plan.compare(
+    fields,
+    present ? { ...wanted, project } : wanted,
+    present,
+  );
+  if (present && changed.project !== undefined) asks.push(`its clients get project ${project}`);
   const secret = plan.cloud.matching.has(wanted) ? undefined : secretOf(wanted);
   if (present && secret !== undefined) {
     details.push('a new secret');

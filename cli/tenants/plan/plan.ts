@@ -8,16 +8,17 @@ import type { Cloud } from '../read-cloud.ts';
 
 /**
  * In the order in which they are made: a grant needs its user, and a policy its principals. Buckets
- * precede users, because a change of a bucket reads the IAM users of its project.
+ * precede users, because a change of a bucket reads the IAM users of its project. Policies precede
+ * keys and grants, so that a run that stops has given no access without its `Deny`.
  */
 export const stages = [
   'project',
   'bucket',
   'user',
   'role',
+  'policy',
   'key',
   'grant',
-  'policy',
   'volume',
 ] as const;
 
@@ -49,7 +50,7 @@ export class Plan {
   readonly omitted: string[] = [];
   /** The erasure codes that the cloud must accept, with the line of one use. */
   readonly codes = new Map<string, number>();
-  private readonly prunes: boolean;
+  readonly prunes: boolean;
 
   constructor(file: TenantsFile, cloud: Cloud, prunes: boolean) {
     this.file = file;

@@ -9,7 +9,12 @@ import { type CallPage, cursor } from './storage-call-table.ts';
 type Limits = Readonly<Record<string, number | null>>;
 
 export interface ProjectPage
-  extends CallPage<{ readonly id: string; readonly name: string; readonly limits: Limits }> {
+  extends CallPage<{
+    readonly id: string;
+    readonly name: string;
+    readonly limits: Limits;
+    readonly is_disabled: boolean;
+  }> {
   readonly defaults: Limits;
   /** The cloud's own administrator. */
   readonly administrator: string;

@@ -3,7 +3,7 @@ import { Failure } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import { tenantRoles } from '#core/control/calls/tenant-call-table';
 import type { Identity } from '#core/identity';
-import { accountOf } from '#proxy/authenticator';
+import { accountOf, isProjectId } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import { serviceProjectName } from '../service-project.ts';
 import { findBucket } from './bucket-calls.ts';
@@ -13,7 +13,7 @@ import { summaryOf } from './iam-user-calls.ts';
 import { defaultLimits, limitsOf, type QuotaCallParts } from './quota-calls.ts';
 
 interface Parts extends QuotaCallParts {
-  readonly identity: Pick<Identity, 'operator' | 'hasPassword' | 'projectId'>;
+  readonly identity: Pick<Identity, 'operator' | 'hasPassword' | 'projectId' | 'isProjectOpen'>;
   readonly admin: { readonly username: string; readonly project: string };
   readonly objects: ObjectStore;
 }
@@ -35,7 +35,12 @@ export function tenantCalls(parts: Parts): TenantCalls {
       const entries = [];
       for (const { id, name } of projects)
         if (name !== serviceProjectName && (await identity.projectId(name)) === id)
-          entries.push({ id, name, limits: await limitsOf(parts, id) });
+          entries.push({
+            id,
+            name,
+            limits: await limitsOf(parts, id),
+            is_disabled: !(await identity.isProjectOpen(id)),
+          });
       const next = projects[projectsPageMax - 1];
       return { entries, next, defaults: defaultLimits(parts), administrator: admin.username };
     },
@@ -49,8 +54,12 @@ export function tenantCalls(parts: Parts): TenantCalls {
     'tenant-policy-set': async (args) =>
       await objects.settings.setPolicy(await findBucket(parts, args), args.policy, args.isOpened),
     'tenant-grant-set': async ({ user, right, ...named }) => {
-      const id = (await operator.find('user', user))?.id ?? user;
-      await setGrant(parts, await findBucket(parts, named), { user: id, right });
+      const found = await operator.find('user', user);
+      const bucket = await findBucket(parts, named);
+      await setGrant(parts, bucket, { user: found?.id ?? user, right });
+      // A Swift client may have granted by name. An ACL takes no name that has the form of an ID.
+      if (found && !isProjectId(found.name))
+        await objects.buckets.setGrant(bucket, found.name, 'none');
     },
     'tenant-user-show': async ({ name, iam, password, secrets = [] }) => {
       if (iam !== undefined) {

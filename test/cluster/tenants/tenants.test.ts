@@ -311,6 +311,92 @@ test('a policy that admits by address must be confirmed, and is applied once', a
   await apply(text);
 });
 
+const onBucket = (name: string, statement: string) =>
+  `policy: {Version: "2012-10-17", Statement: [{${statement}, Action: "s3:*", Resource: "arn:aws:s3:::${name}"}]}`;
+
+async function asOwner(method: string, path: string, headers: Record<string, string>) {
+  const login = await fetch(first.info.endpoints.swift_auth_v1, {
+    headers: { 'x-auth-user': 'shop:owner', 'x-auth-key': secrets.ONE },
+  });
+  const reply = await fetch(`${login.headers.get('x-storage-url')}${path}`, {
+    method,
+    headers: { 'x-auth-token': String(login.headers.get('x-auth-token')), ...headers },
+  });
+  expect(reply.ok).toBe(true);
+}
+
+test('a Deny is in force before the access that it limits is given', async () => {
+  const policy = onBucket('guarded', 'Effect: Deny, Principal: "*"');
+  const text = `projects: {shop: {iamUsers: {app: {keys: {late-key: {}}}}, buckets: {guarded: {website: on, grants: {web: read}, ${policy}}}}}`;
+  expect(await titles(text)).toEqual([
+    'create bucket guarded',
+    'create policy of bucket guarded',
+    'create key late-key of shop:app',
+    'create grant of bucket guarded to web',
+    'change bucket guarded!',
+  ]);
+  await apply(text);
+});
+
+test('a user that is created again gets what the policy gives its name, in one run', async () => {
+  const principal = `Principal: {AWS: "arn:aws:iam::\${project:shop}:user/again"}`;
+  const text = `projects: {shop: {iamUsers: {again: {keys: {again-key: {secretEnv: ONE}}}}, buckets: {bound: {${onBucket('bound', `Effect: Allow, ${principal}`)}}}}}`;
+  await apply(text);
+  await call(dataFolder(first.data), 'user-delete', { name: 'shop:again' });
+  await apply(text);
+  expect(await status('again-key', secrets.ONE, 'GET /bound')).toBe(200);
+});
+
+test('a key follows its user to another project', async () => {
+  const mover = (project: string) =>
+    `users: {mover: {roles: {${project}: member}, keys: {mover-key: {secretEnv: ONE}}}}`;
+  await apply(mover('web'));
+  await apply(mover('shop'), true);
+  expect(await status('mover-key', secrets.ONE, 'GET /goods')).toBe(200);
+});
+
+test('a grant by name is revoked, and other entries of an ACL are reported', async () => {
+  await apply('users: {named: {roles: {web: member}, keys: {named-key: {secretEnv: ONE}}}}');
+  await asOwner('PUT', '/by-name', { 'x-container-read': '*:named,data:data' });
+  expect(await status('named-key', secrets.ONE, 'GET /by-name')).toBe(200);
+  const text = 'projects: {shop: {buckets: {by-name: {grants: {named: none}}}}}';
+  await apply(text);
+  expect(await status('named-key', secrets.ONE, 'GET /by-name')).toBe(403);
+  expect((await plan(text)).omitted).toContain(
+    'the entry data:data of the read ACL of bucket by-name',
+  );
+});
+
+test('public: off blocks public policies also in a bucket that is closed already', async () => {
+  const s3 = new S3Client(first.info.endpoints.s3, {
+    access_key: 'owner-key',
+    secret_key: secrets.ONE,
+  });
+  const headers = { 'x-amz-object-ownership': 'BucketOwnerEnforced' };
+  await s3.send({ method: 'PUT', path: '/closed', headers }).finally(() => s3.close());
+  expect(await titles('projects: {shop: {buckets: {closed: {public: off}}}}')).toEqual([
+    'change bucket closed!',
+  ]);
+});
+
+test('an export opens no private website, and names a disabled project', async () => {
+  await apply('projects: {shop: {buckets: {closed: {website: on, public: off}}}}');
+  await asOwner('POST', '/closed', { 'x-container-meta-temp-url-key': 'a key' });
+  await (await keystone()).create('project', { name: 'paused', enabled: false });
+  const { text, undescribed } = await exportCloud(local(first).call);
+  expect(text).toContain(' closed: {}');
+  expect(undescribed).toEqual(
+    expect.arrayContaining([
+      'bucket closed: Block Public Access',
+      'project paused: it is disabled',
+    ]),
+  );
+});
+
+test("a project whose name begins as an account's gets its own buckets", async () => {
+  await apply('projects: {AUTH_shop: {buckets: {its-own: {requests: 5, versioning: on}}}}');
+});
+
 test('the audit log says which role was given through the API', async () => {
   const remote = await remoteConnection(loginTo(first));
   await remote.call('tenant-role-set', { name: 'clerk', project: 'shop', role: 'manager' });
@@ -337,6 +423,8 @@ test.each([
   ['projects: {ops: {buckets: {ops-backups: {objectLock: off}}}}', 'cannot be turned off'],
   ['projects: {data: {volumes: {postgres: {size: 1GiB}}}}', 'cannot shrink'],
   ['users: {owner: {keys: {ci-key: {}}}}', 'belongs to ci:runner'],
+  [`projects: {${'a'.repeat(32)}: {}}`, 'is an ID'],
+  ['projects: {shop: {iamUsers: {App: {}}}}', 'takes App for app'],
   ['users: {admin: {enabled: false}}', 'own administrator'],
 ])('%s is refused before any change', async (text, cause) => {
   await expect(plan(text)).rejects.toThrow(withCode('bad-tenants-file', cause));
