@@ -110,22 +110,26 @@ export function signS3<Method extends S3Request['method']>(
           'Content-MD5': createHash('md5').update(body).digest('base64'),
         };
   const { region = defaultRegion, accessKey, secretKey, sessionToken = '' } = target;
-  const signed = aws4.sign(
-    {
-      host,
-      method,
-      path,
-      service: 's3',
-      region,
-      body: body ?? '',
-      headers: {
-        ...unsigned,
-        ...headers,
-        ...(stream && { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' }),
-      },
+  const signable = {
+    host,
+    method,
+    path,
+    service: 's3',
+    region,
+    body: body ?? '',
+    headers: {
+      ...unsigned,
+      ...headers,
+      ...(stream && { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' }),
     },
-    { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
-  );
+    // A proxy in front of the store may rewrite it.
+    extraHeadersToIgnore: { 'accept-encoding': true },
+  };
+  const signed = aws4.sign(signable, {
+    accessKeyId: accessKey,
+    secretAccessKey: secretKey,
+    sessionToken,
+  });
   const sent = Object.entries(signed.headers ?? {})
     .filter(([name]) => name.toLowerCase() !== 'host')
     .map(([name, value]) => [name, String(value)]);

@@ -58,6 +58,10 @@ const isImpossibleName = ({ status, code = '' }: SourceResponse) =>
 const possibleStart = (name: string) => name.replace(/(^|[/\\])(\s*\.\.?\s*([/\\]|$)|\/).*/s, '$1');
 const isUnsupported = ({ status }: SourceResponse) => status === 501 || status === 405;
 
+/** The store changes the object's encoding as it sends it, so the bytes are not the stored ones. */
+const isTranscoded = ({ status, headers }: SourceResponse) =>
+  status === 200 && (headers['content-length'] === undefined || /^W\//.test(headers.etag ?? ''));
+
 export class S3Source implements ImportSource {
   readonly companions = [];
   private readonly http: SourceHttp;
@@ -129,7 +133,7 @@ export class S3Source implements ImportSource {
 
   async find(name: string, versionId?: string): Promise<SourceObject | undefined> {
     const { http } = this;
-    const head = await this.send('HEAD', name, { versionId }, { 'x-amz-checksum-mode': 'ENABLED' });
+    const { head, encoding } = await this.headAsStored(name, versionId);
     const { headers } = head;
     if (head.status === 404 || headers['x-amz-delete-marker'] === 'true' || isImpossibleName(head))
       return undefined;
@@ -142,12 +146,14 @@ export class S3Source implements ImportSource {
     const isMultipart = count > 0 && count <= partsMax;
     const encryption = headers['x-amz-server-side-encryption'];
     const partSize = async (number: number) => {
-      const part = await this.send('HEAD', name, { versionId, partNumber: String(number) });
+      const query = { versionId, partNumber: String(number) };
+      const part = await this.send('HEAD', name, query, encoding);
       if (isUnsupported(part) || part.status === 400 || part.status === 416) return Number.NaN;
       http.check(part);
       return wholeNumber(part.headers['content-length'], 'part size');
     };
-    const read = http.reader((range) => this.send('GET', name, { versionId }, range), plain);
+    const get = (range: Fields) => this.send('GET', name, { versionId }, { ...range, ...encoding });
+    const read = http.reader(get, plain);
     return {
       info: {
         ...plain,
@@ -168,6 +174,24 @@ export class S3Source implements ImportSource {
       // MinIO checks the hash of each block that it sends.
       ...(http.name === migrationSource && { readVerified: () => read(0, plain.size) }),
     };
+  }
+
+  /**
+   * Google's store and Cloudflare R2 unpack a gzip object unless the request accepts gzip. R2 packs
+   * other objects if it does, so `encoding` accepts it only for an object that needs it.
+   */
+  private async headAsStored(
+    name: string,
+    versionId: string | undefined,
+  ): Promise<{ readonly head: SourceResponse; readonly encoding: Fields }> {
+    const ask = async (encoding: Fields) => {
+      const headers = { 'x-amz-checksum-mode': 'ENABLED', ...encoding };
+      return { head: await this.send('HEAD', name, { versionId }, headers), encoding };
+    };
+    const plain = await ask({});
+    if (!isTranscoded(plain.head)) return plain;
+    const packed = await ask({ 'accept-encoding': 'gzip' });
+    return isTranscoded(packed.head) ? plain : packed;
   }
 
   private async tagsOf(name: string, versionId: string | undefined) {

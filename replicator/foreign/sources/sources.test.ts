@@ -4,7 +4,8 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom, systemClock, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -76,6 +77,29 @@ test('a short transfer continues with a range, unless the object has changed', a
     facts: { hasChanged: true },
   });
 });
+
+test.each(['gzip', undefined])(
+  'an object with the encoding %s is read as stored from a store that transcodes',
+  async (encoding) => {
+    const content = Buffer.from('console.log(1);');
+    const stored = encoding === 'gzip' ? gzipSync(content) : content;
+    const http = await serve(({ url = '', headers }, response) => {
+      if (url.includes('tagging')) return void response.writeHead(501).end();
+      if (headers.authorization?.includes('accept-encoding'))
+        return void response.writeHead(403).end();
+      const accepted = headers['accept-encoding'];
+      response.setHeader('last-modified', new Date(0).toUTCString());
+      if (accepted !== undefined) response.setHeader('content-encoding', accepted);
+      if (accepted === encoding)
+        response.writeHead(200, { etag: '"e"', 'content-length': stored.length }).end(stored);
+      else response.writeHead(200, { etag: 'W/"e"' }).end(accepted ? gzipSync(content) : content);
+    });
+    const found = await new S3Source(http, 'b').find('app.js');
+    expect(found?.info.size).toBe(stored.length);
+    expect(found?.info.headers['content-encoding']).toBe(encoding);
+    expect(found && (await buffer(found.read(0, stored.length)))).toEqual(stored);
+  },
+);
 
 test.each([
   [498, {}, [150, 300, 600, 1_200]],
