@@ -4,6 +4,7 @@ export {
   type ClassSurvey,
   devicesOfClass,
   dispersedClasses,
+  limitedTo,
   usedClasses,
   withDetectedClasses,
 } from './classes.ts';

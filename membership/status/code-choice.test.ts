@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
-import { buildClusterRing, parseRingSpec } from '#ring';
+import { buildClusterRing, growRing, parseRingSpec } from '#ring';
 import { chooseCode, judgeCode } from './code-choice.ts';
 
 /** For each machine, the drive of each device. A digit in front is its zone. */
@@ -32,6 +32,28 @@ test.each([
 ])('the machines %j get %s, which survives a %s', (machines, name, unit) => {
   const { code, survives } = chooseCode(hardwareOf(...machines));
   expect([`${code.k}+${code.m}`, survives]).toEqual([name, unit]);
+});
+
+test.each([
+  [['sA', 'sA', 'sA'], '2+1'],
+  [['stuABC'], '2+1'],
+  [['sAB', 'sAB', 'sAB'], '4+2'],
+  [['stuABCDEF'], '4+2'],
+])('the small SSDs (lower case) and the hard disks of %j get %s', (machines, name) => {
+  const { ring: old, sites } = hardwareOf(...machines);
+  const isSsd = (id: number) => /[a-z]/.test(machines.join('').charAt(id));
+  const devices = old.devices.flatMap((one) =>
+    one ? { ...one, weight: isSsd(one.id) ? 5 : 100 } : [],
+  );
+  const classes = {
+    detected: new Map(devices.map(({ id }) => [id, isSsd(id) ? 'ssd' : 'hdd'] as const)),
+    sizes: new Map(devices.map(({ id, weight }) => [id, weight])),
+    neededBytes: { ssd: 0, hdd: 0 },
+  };
+  const spec = parseRingSpec({ part_power: 6, replicas: 3, overload: 10, devices });
+  const ring = growRing({ spec, old, growth: { widths: [], classes } }, buildClusterRing);
+  const { code } = chooseCode({ ring, sites });
+  expect(`${code.k}+${code.m}`).toBe(name);
 });
 
 test('no code is chosen that would be lost with a machine', () => {

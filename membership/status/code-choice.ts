@@ -1,9 +1,10 @@
 /** Which erasure code suits the hardware, and what a code survives on it. Pure. */
 import { Failure } from '#common';
 import type { Code } from '#quorum';
-import type { Ring } from '#ring';
+import { dispersedClasses, limitedTo, Ring } from '#ring';
 import { weightedDevices } from '../ring/code-width.ts';
 import { domainsOf, type FailureDomain, isSmaller, type Sites } from '../ring/failure-domains.ts';
+import { drivesOf } from '../ring/hardware.ts';
 import { exposureOf } from '../ring/ring-exposure.ts';
 import { findLowering, intact, largestDomain, survivedDomain } from './survival.ts';
 
@@ -41,13 +42,16 @@ export function chooseCode(hardware: Hardware): CodeForecast {
   );
   // A code that keeps its data may still lack the spare device to take new objects meanwhile.
   const harmless = fitting.map((some) => some.filter(({ lowers }) => lowers === undefined));
-  const [first, ...others] = [...harmless, ...fitting].find(({ length }) => length > 0) ?? [];
+  // A wider one would store a hard disk's share on an SSD.
+  const bulk = harmless.map((some) => some.filter(({ code }) => isOnHardDisks(hardware, code)));
+  const groups = [...bulk, ...harmless, ...fitting];
+  const [first, ...others] = groups.find(({ length }) => length > 0) ?? [];
   if (first === undefined) {
     const domain = goalOf(hardware);
     const message = `No erasure code survives the loss of a ${domain} here. Add a ${domain}, keep replicas, or name a code such as \`--erasure 2+1\``;
     throw new Failure('conflict', 'no-code-fits', message);
   }
-  const holds = ({ code }: CodeForecast) => holdingsOf(hardware.ring, code);
+  const holds = ({ code }: CodeForecast) => holdingsOf(hardware, code);
   return others.reduce((best, one) => (holds(one) > gainMin * holds(best) ? one : best), first);
 }
 
@@ -75,8 +79,23 @@ function goalOf({ ring, sites }: Hardware): FailureDomain {
   return isSmaller(several, ofReplicas) ? ofReplicas : several;
 }
 
+const devicesOf = ({ devices }: Ring) => devices.flatMap((one) => one ?? []);
+
+/** Whether the code's table will leave the SSDs out. */
+function isOnHardDisks({ ring, sites }: Hardware, { k, m }: Code): boolean {
+  const spread = { devices: devicesOf(ring), width: k + m, driveOf: drivesOf(sites.disks) };
+  return ring.classes?.includes('hdd') === true && dispersedClasses(spread).includes('hdd');
+}
+
+function withoutSsds(ring: Ring): Ring {
+  const byId = new Map(limitedTo(devicesOf(ring), 'hdd').map((one) => [one.id, one]));
+  return new Ring({ ...ring, devices: ring.devices.map((_, id) => byId.get(id)) });
+}
+
 /** The data that fills the first device, in units of weight. */
-function holdingsOf(ring: Ring, code: Code): number {
-  const shares = [...exposureOf(ring).fragmentShares(code)];
+function holdingsOf(hardware: Hardware, code: Code): number {
+  const { ring } = hardware;
+  const placed = isOnHardDisks(hardware, code) ? withoutSsds(ring) : ring;
+  const shares = [...exposureOf(placed).fragmentShares(code)];
   return Math.min(...shares.map(([id, share]) => (ring.devices[id]?.weight ?? 0) / share));
 }
