@@ -216,6 +216,14 @@ test('a full hard disk does not keep the rows on full SSDs', async () => {
   await scene.expectReadable();
 });
 
+test('a cluster that is full keeps its classes', async () => {
+  const { scene, ...cloud } = await start();
+  await cloud.useClasses();
+  reportFilled(scene, [...ssds, ...hardDisks], 0.99);
+  await relieveSsds(scene.parts);
+  expect(scene.change.isRunning).toBe(false);
+});
+
 test('an SSD takes no handoffs for dead hard disks', async () => {
   const { scene, ...cloud } = await start();
   // The operator's class counts, and not the detected one.
