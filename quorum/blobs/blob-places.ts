@@ -14,7 +14,7 @@ export type Places = readonly [BlobKey] | readonly [BlobKey, BlobKey];
 const bulkHint = 'b01c';
 const hintAt = 20;
 /** The share of an SSD that is kept for rows and journals. */
-const rowShare = 0.1;
+export const rowShare = 0.1;
 const rememberedMax = 16_384;
 /** Visits all partitions, and consecutive hashes are far apart. */
 const sampleStep = 0x9e3779b9;

@@ -74,7 +74,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     checkBlobBytes(length);
     await this.learnSpace(key);
     const targets = new FragmentTargets(this.core, this.places, key);
-    if (targets.isFutile) return this.fallBack().put(chunks, options);
+    if (!targets.admits(length)) return this.fallBack().put(chunks, options);
     const fragments: Buffer[][] = targets.owners.map(() => []);
     for (const segment of segmentsOf(chunks))
       for (const [index, run] of encodeSegment(key.code, segment).entries())
@@ -105,7 +105,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const key = this.newKey(options);
     await this.learnSpace(key);
     const targets = new FragmentTargets(core, places, key);
-    if (targets.isFutile) return this.fallBack().open(options);
+    if (!targets.admits(options.lengthHint ?? 0)) return this.fallBack().open(options);
     const replicate = (coded: BlobRef) =>
       this.replicate(coded, options).finally(() => void this.deleteFragments(key));
     const writer = new ErasureBlobWriter(

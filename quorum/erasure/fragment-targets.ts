@@ -1,5 +1,6 @@
 /** The target devices of one erasure-coded write, and its quorum rule. */
 import { largestGroup } from '#ring';
+import { rowShare } from '../blobs/blob-places.ts';
 import type { Core } from '../core.ts';
 import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
 import {
@@ -20,6 +21,7 @@ export class FragmentTargets {
   private readonly core: Core;
   private readonly code: Code;
   private readonly dispersion: Dispersion | undefined;
+  private readonly hasReplicas: boolean;
   private readonly mayReplicate: boolean;
   private readonly choice: HandoffChoice;
 
@@ -32,6 +34,7 @@ export class FragmentTargets {
     // A single replica is no substitute for fragments.
     const hasReplicas = core.ownersOf(hash).length > 1;
     const dispersion = hasReplicas ? core.domains.ofFragments(code, devices) : undefined;
+    this.hasReplicas = hasReplicas;
     this.dispersion = dispersion;
     // As with 3+1, where one bad disk would stop writes in a ring without handoffs.
     const needsEveryDevice = devices.length - largestGroup(devices) < fragmentsToWrite(code);
@@ -45,8 +48,18 @@ export class FragmentTargets {
     return isFragmentQuorum(this.code, holders, this.dispersion);
   }
 
-  /** Too many devices are down, full or slow for a quorum, so the blob is replicated at once. */
-  get isFutile(): boolean {
+  /** False if the blob is to be replicated at once. */
+  admits(bytes: number): boolean {
+    if (this.isFutile) return false;
+    // A code that is too wide for the hard disks must not take the space of the rows.
+    const ssds = this.owners.filter(({ device }) => this.core.placement.ssds?.has(device));
+    if (this.hasReplicas && !ssds.every((one) => one.leavesFree(rowShare, 0))) return false;
+    for (const one of ssds) one.noteWrite(bytes / this.code.k);
+    return true;
+  }
+
+  /** Too many devices are down, full or slow for a quorum. */
+  private get isFutile(): boolean {
     if (!this.mayReplicate) return false;
     const spare = chooseHandoffs(this.core, this.choice);
     const orSpare = (target: Replica | undefined): Replica | [] => {

@@ -224,6 +224,21 @@ test('a cluster that is full keeps its classes', async () => {
   expect(scene.change.isRunning).toBe(false);
 });
 
+test('a code that is too wide for the hard disks leaves the space of the rows', async () => {
+  const { scene } = await start();
+  // No client runs, since it would remember the devices as empty.
+  await scene.apply(plain);
+  await scene.repairUntil();
+  const { blobs } = scene.cluster;
+  const options = { code: { k: 6, m: 3 }, disks: 'hdd' } as const;
+  reportFilled(scene, ssds, 0.91);
+  const writer = await blobs.open(options);
+  await writer.abort();
+  const { id } = await blobs.put([scene.data], options);
+  expect([writer.id, id].map((one) => blobs.classes?.classOf(one))).toEqual(['hdd', 'hdd']);
+  await scene.expectReadable([id]);
+});
+
 test('an SSD takes no handoffs for dead hard disks', async () => {
   const { scene, ...cloud } = await start();
   // The operator's class counts, and not the detected one.
