@@ -11,9 +11,7 @@ test('a ring does not shrink below the code of stored blobs', async () => {
   await expect(shrink(4, 3, 'cold=3+1')).rejects.toThrow(
     withCode('ring-too-small', /policy cold\), which needs 4 devices/),
   );
-  await expect(shrink(4, 3, '')).rejects.toThrow(
-    withCode('ring-too-small', /3\+1 \(a removed storage policy\)/),
-  );
+  await expect(shrink(4, 3, '')).rejects.toThrow(withCode('ring-too-small', /3\+1, which needs/));
   await expect(shrink(4, 3, 'cold=2+1')).rejects.toMatchObject({ code: 'ring-too-small' });
 });
 

@@ -113,9 +113,8 @@ const policiesOf = ({ k, m }: Code, policies: readonly CodingPolicy[]) =>
 
 function nameOf(code: Code, policies: readonly CodingPolicy[]): string {
   const names = policiesOf(code, policies).map(({ name }) => name);
-  const policy =
-    names.length === 0 ? 'a removed storage policy' : `storage policy ${names.join(', ')}`;
-  return `the erasure code ${code.k}+${code.m} (${policy})`;
+  const policy = names.length === 0 ? '' : ` (storage policy ${names.join(', ')})`;
+  return `the erasure code ${code.k}+${code.m}${policy}`;
 }
 
 function sharing(code: Code, policies: readonly CodingPolicy[]): string {
