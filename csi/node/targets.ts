@@ -30,10 +30,9 @@ export async function bindTarget(staged: Staged, target: Target): Promise<void> 
   if (present === undefined) {
     fs.mkdirSync(isRaw ? dirname(path) : path, { recursive: true, mode: 0o750 });
     if (isRaw) fs.writeFileSync(path, '', { mode: 0o600 });
-    const options = isReadOnly ? 'bind,ro,nodev,nosuid' : 'bind';
-    await runTool(['mount', '-o', options, isRaw ? device : staged.path, path], waiting);
+    await runTool(['mount', '--bind', isRaw ? device : staged.path, path], waiting);
   }
-  // Older versions of `mount` take two steps, and may have been killed in between.
+  // Unlike `bind,ro`, a remount keeps the other flags, such as `noexec`.
   if (isReadOnly && !mountAt(path)?.isReadOnly)
     await runTool(['mount', '-o', 'remount,bind,ro', path], waiting);
 }

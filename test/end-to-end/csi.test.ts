@@ -106,8 +106,10 @@ test('a snapshot is restored into a larger volume, which a pod can mount read-on
     volumeContentSource: { snapshot: { snapshotId } },
     capacityRange: { requiredBytes: 3 * gib },
   });
-  const readerOnly = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_READER_ONLY' } };
-  const path = await a.mount(id, readerOnly);
+  const mount = { mountFlags: ['noexec', 'suid'] };
+  const path = await a.mount(id, { mount, accessMode: { mode: 'SINGLE_NODE_READER_ONLY' } });
+  const flags = await runOk('nsenter', [...entry, 'findmnt', '-no', 'VFS-OPTIONS', path]);
+  expect(flags).toMatch(/^ro,nodev,noexec\b/);
   expect(fs.readFileSync(seen(path, 'file'), 'utf8')).toBe('first');
   expect(() => write(seen(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
   const { blocks, bsize } = fs.statfsSync(seen(path));
