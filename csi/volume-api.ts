@@ -21,8 +21,12 @@ export const gib = 2 ** 30;
 
 /** In a volume's metadata once a node has staged it. From then on it is never formatted. */
 export const usedKey = 'pileus:csi-used';
-/** In a volume's metadata: it was empty when a node began to format it. Marks its snapshots too. */
+/**
+ * In a volume's metadata: it was empty when a node began to format it. Marks its snapshots too. The
+ * value is the ID of that node's export.
+ */
 export const formattingKey = 'pileus:csi-formatting';
+export const formattingSnapshotName = 'before-formatting';
 
 const text = Type.String();
 const common = { id: text, status: text, size: Type.Number(), metadata: Type.Record(text, text) };
@@ -31,6 +35,7 @@ const schemas = {
   volume: Type.Object({ ...common, encrypted: Type.Boolean() }),
   snapshot: Type.Object({
     ...common,
+    name: Type.Union([text, Type.Null()]),
     volume_id: text,
     created_at: text,
     'pileus:scheduled': Type.Optional(Type.Boolean()),
@@ -130,8 +135,8 @@ export class VolumeApi {
   }
 
   /** Sets a flag in a volume's metadata. */
-  async mark(id: string, key: string): Promise<void> {
-    await this.send('POST', `volumes/${id}/metadata`, { metadata: { [key]: 'true' } });
+  async mark(id: string, key: string, value = 'true'): Promise<void> {
+    await this.send('POST', `volumes/${id}/metadata`, { metadata: { [key]: value } });
   }
 
   /** `keep` is a text such as `hourly=24`, or `none`. */

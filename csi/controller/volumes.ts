@@ -12,6 +12,7 @@ import {
 } from '../protocol/requests.ts';
 import {
   formattingKey,
+  formattingSnapshotName,
   gib,
   operationFailed,
   type Snapshot,
@@ -96,8 +97,10 @@ async function applyClass(api: VolumeApi, volume: Volume, parameters: ClassParam
   if (parameters.snapshots !== undefined) await api.setSchedule(volume.id, parameters.snapshots);
 }
 
+/** A snapshot of either kind is its user's once it is renamed. */
 const isAutomatic = (snapshot: Snapshot | undefined) =>
-  snapshot?.['pileus:scheduled'] === true || snapshot?.metadata[formattingKey] !== undefined;
+  snapshot?.['pileus:scheduled'] === true ||
+  (snapshot?.name === formattingSnapshotName && snapshot.metadata[formattingKey] !== undefined);
 
 /** Automatic snapshots go with the volume. The server refuses it while there is any other. */
 export async function deleteVolume(api: VolumeApi, { volumeId: id }: OfVolume): Promise<void> {

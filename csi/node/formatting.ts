@@ -3,7 +3,8 @@
  *
  * Invariant: a volume is formatted only if it has never been staged, and the gateway reports that
  * it holds no data. What an unfinished formatting left is first moved to a snapshot, because it
- * cannot be told from raw data that another client has written since.
+ * cannot be told from raw data that another client has written since. No other client writes while
+ * the node's export exists, so each export needs at most one snapshot.
  */
 import { isFailure } from '#common/failure';
 import { type ExportDevice, waiting } from '#common/mounts/export-device';
@@ -12,6 +13,7 @@ import { runTool, tryTool } from '#common/system/tools';
 import type { FileSystemType } from '../protocol/requests.ts';
 import {
   formattingKey,
+  formattingSnapshotName,
   operationFailed,
   usedKey,
   type Volume,
@@ -21,6 +23,8 @@ import {
 interface Formatting {
   readonly volume: Volume;
   readonly device: ExportDevice;
+  /** Of the export that the device serves. */
+  readonly exportId: string;
   readonly wanted: FileSystemType;
 }
 
@@ -31,11 +35,14 @@ const noSignature = 2;
 
 /** Returns the type of the file system that the volume has. */
 export async function prepareFileSystem(api: VolumeApi, formatting: Formatting): Promise<string> {
-  const { volume, device, wanted } = formatting;
+  const { volume, device, exportId, wanted } = formatting;
   const mayFormat = volume.metadata[usedKey] === undefined;
-  if (mayFormat && volume.metadata[formattingKey] !== undefined) {
-    if (await isHalfFormatted(formatting)) await moveToSnapshot(api, formatting);
-  } else if (mayFormat && (await device.isUnwritten())) await api.mark(volume.id, formattingKey);
+  const begunBy = volume.metadata[formattingKey];
+  if (mayFormat && (await device.isUnwritten())) await api.mark(volume.id, formattingKey, exportId);
+  else if (mayFormat && begunBy !== undefined && (await isHalfFormatted(formatting))) {
+    if (begunBy !== exportId) await ensureSnapshot(api, formatting);
+    await runTool(['blkdiscard', '-f', device.attached], waiting);
+  }
   return (await ensureFileSystem(device, wanted, { mayFormat })).type;
 }
 
@@ -50,11 +57,16 @@ async function isHalfFormatted({ device, wanted }: Formatting): Promise<boolean>
   return Number(await runTool(flag, waiting)) !== 0;
 }
 
-async function moveToSnapshot(api: VolumeApi, { volume, device }: Formatting): Promise<void> {
-  const metadata = { [formattingKey]: 'true' };
-  const snapshot = { name: 'before-formatting', volume_id: volume.id, force: true, metadata };
-  const { id } = Object(await api.send('POST', 'snapshots', { snapshot })).snapshot;
-  if ((await api.getSettled('snapshot', id)).status !== 'available')
-    throw operationFailed(`The snapshot ${id} before formatting could not be taken`);
-  await runTool(['blkdiscard', '-f', device.attached], waiting);
+async function ensureSnapshot(api: VolumeApi, { volume, exportId }: Formatting): Promise<void> {
+  const take = async (): Promise<string> => {
+    const metadata = { [formattingKey]: exportId };
+    const snapshot = { name: formattingSnapshotName, volume_id: volume.id, force: true, metadata };
+    return Object(await api.send('POST', 'snapshots', { snapshot })).snapshot.id;
+  };
+  const all = await api.list('snapshot', { volume_id: volume.id });
+  const id = all.find(({ metadata }) => metadata[formattingKey] === exportId)?.id ?? (await take());
+  const { status } = await api.getSettled('snapshot', id);
+  if (status === 'available') return;
+  await api.delete('snapshot', id);
+  throw operationFailed(`The snapshot ${id} before formatting could not be taken`);
 }

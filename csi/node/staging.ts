@@ -31,9 +31,9 @@ export interface Staged {
 export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: VolumeCapability) {
   const { volumeId, device, path } = staged;
   await parts.api.getSettled('volume', volumeId);
-  await attach(parts, staged);
+  const exportId = await attach(parts, staged);
   try {
-    await takeIntoUse(parts, staged, mount);
+    await takeIntoUse(parts, { ...staged, exportId }, mount);
   } catch (error) {
     // Kubernetes does not unstage after a final error.
     if (mountsOf(device.path).length === 0) await device.detach({ force: device.isDead });
@@ -43,9 +43,12 @@ export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: V
   if (mount !== null && mountAt(path)?.isReadOnly === false) await growFileSystem(device, path);
 }
 
-async function takeIntoUse(parts: NodeParts, staged: Staged, mount: VolumeCapability['mount']) {
+async function takeIntoUse(
+  parts: NodeParts,
+  { volumeId, device, path, exportId }: Staged & { readonly exportId: string },
+  mount: VolumeCapability['mount'],
+) {
   const { api } = parts;
-  const { volumeId, device, path } = staged;
   // Only once it is attached is it certain that no former node is still using it.
   const volume = await api.getSettled('volume', volumeId);
   const markUsed = async () => {
@@ -53,7 +56,7 @@ async function takeIntoUse(parts: NodeParts, staged: Staged, mount: VolumeCapabi
   };
   if (mount === null) return await markUsed();
   const wanted = fileSystems.find((type) => type === mount.fsType) ?? parts.fileSystem;
-  const type = await prepareFileSystem(api, { volume, device, wanted });
+  const type = await prepareFileSystem(api, { volume, device, exportId, wanted });
   await markUsed();
   const present = mountAt(path);
   if (present === undefined) {
@@ -66,7 +69,8 @@ async function takeIntoUse(parts: NodeParts, staged: Staged, mount: VolumeCapabi
 export const occupied = (path: string) =>
   new Failure('conflict', 'already-exists', `Something else is mounted on ${path}. Unmount it`);
 
-async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<void> {
+/** Returns the ID of the export. */
+async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<string> {
   const { volumeId, device } = staged;
   const own = (await api.exportsOf(volumeId)).find(({ name }) => name === nodeId);
   if (own?.connection?.protocol !== 'nbd') {
@@ -83,6 +87,7 @@ async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<void>
     await unstageVolume(staged);
     await device.attach(source);
   }
+  return own.id;
 }
 
 /** It needs no API, so a node that has lost a volume can always let go of it. */

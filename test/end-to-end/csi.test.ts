@@ -202,6 +202,34 @@ test.each([
   await a.call('DeleteVolume', { volumeId: id });
 });
 
+test('a formatting that keeps failing takes no further snapshots, and a renamed one stays', async () => {
+  const id = await interrupted('failing', 'printf x | dd of=$0 seek=9999 conv=fsync');
+  const fresh = await publishedVolume('failing-fresh');
+  const failing = join(cloud.data, '../failing-mkfs');
+  const script = '#!/bin/sh\nprintf y | dd of=$2 seek=999 conv=fsync; echo killed >&2; exit 1';
+  fs.writeFileSync(failing, script, { mode: 0o755 });
+  const formatter = (await runOk('sh', ['-c', 'command -v mkfs.xfs'])).trim();
+  await runOk('nsenter', [...entry, 'mount', '--bind', failing, formatter]);
+  onTestFinished(async () => void (await runOk('nsenter', [...entry, 'umount', formatter])));
+  const stage = async (node: CsiDriver, sourceVolumeId: string) => {
+    const failure = node.mount(sourceVolumeId, asFileSystem('xfs'));
+    await expect(failure).rejects.toMatchObject(refusal(status.INTERNAL, 'killed'));
+    await node.mount(sourceVolumeId);
+    return (await a.call('ListSnapshots', { sourceVolumeId })).entries;
+  };
+  const [none, entries] = await Promise.all([stage(a, fresh), stage(b, id)]);
+  expect([none.length, entries.length]).toEqual([0, 1]);
+
+  const kept = entries[0].snapshot.snapshotId;
+  await (await asAdmin()).send('PUT', `volumev3/snapshots/${kept}`, { snapshot: { name: 'mine' } });
+  await b.unmount(id);
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await expect(a.call('DeleteVolume', { volumeId: id })).rejects.toMatchObject(
+    refusal(status.FAILED_PRECONDITION, kept),
+  );
+  await a.call('DeleteSnapshot', { snapshotId: kept });
+});
+
 test('a partition table is not taken for an unfinished file system', async () => {
   const table = String.raw`printf '\125\252' | dd of=$0 bs=1 seek=510 conv=fsync`;
   await expect(b.mount(await interrupted('partitioned', table))).rejects.toMatchObject(
