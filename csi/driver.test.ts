@@ -35,10 +35,10 @@ test('nodes with long or similar names have exports of their own', () => {
 });
 
 test('a second call for a volume is refused until the first has ended', async () => {
-  const alone = oneAtATime();
+  const alone = oneAtATime(() => 'the cloud is full');
   const first = Promise.withResolvers<number>();
   const running = alone('a', () => first.promise);
-  await expect(alone('a', async () => 2)).rejects.toThrow(withCode('call-running'));
+  await expect(alone('a', async () => 2)).rejects.toThrow(withCode('call-running', 'is full'));
   expect(await alone('b', async () => 3)).toBe(3);
   first.resolve(1);
   expect([await running, await alone('a', async () => 4)]).toEqual([1, 4]);

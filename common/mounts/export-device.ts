@@ -92,6 +92,11 @@ export class ExportDevice {
     }[condition];
   }
 
+  /** Its `problem`, if that makes its I/O wait and not fail. */
+  get whyWaiting(): string | undefined {
+    return this.path === undefined || this.isDead ? undefined : this.problem;
+  }
+
   /** Never writes. A repetition returns the same device, and applies the source's addresses. */
   async attach(source: DeviceSource): Promise<string> {
     const { path } = this;
@@ -172,7 +177,11 @@ export class ExportDevice {
     // A loop device outlasts its detachment while a mount uses it, as in a container.
     const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
     if (!force && !(await pollUntil(polling, () => this.loops.length === 0))) {
-      const message = `The file system on ${this.path} is still mounted elsewhere, as in a container. Unmount it there and repeat this command, or run sync and add --force`;
+      const { path, whyWaiting } = this;
+      const message =
+        whyWaiting === undefined
+          ? `The file system on ${path} is still mounted elsewhere, as in a container. Unmount it there and repeat this command, or run sync and add --force`
+          : `The writes to ${path} wait, because ${whyWaiting}. Check pileus status, and then repeat this command. With --force they are lost`;
       throw new Failure('busy', 'mount-busy', message);
     }
     await this.stop({ force });

@@ -61,18 +61,26 @@ export const mountedDevice = (folder: string): string | undefined => mountOn(fol
 export const hasReadOnlyType = (folder: string): boolean =>
   ['squashfs', 'erofs', 'iso9660', 'cramfs', 'romfs'].includes(mountOn(folder)?.type ?? '');
 
-/** A file system stays in the mount table, often as `rw`, after it has failed. */
-export async function requireWritable(device: ExportDevice, folder: string): Promise<void> {
+/**
+ * A file system stays in the mount table, often as `rw`, after it has failed. With `isPatient` it
+ * waits for the cloud without a limit.
+ */
+export async function requireWritable(
+  device: ExportDevice,
+  folder: string,
+  { isPatient = false } = {},
+): Promise<void> {
   const refusal = (kind: 'busy' | 'conflict', cause: string) =>
     new Failure(kind, 'mount-unwritable', `The mount on ${folder} cannot be written: ${cause}`);
   if (device.isDead) throw refusal('conflict', `${device.problem}`);
   // Only the folder's access time changes.
   const write = ['sh', '-ec', 'touch -ac "$0"; sync "$0"', folder];
   // A tool that waits for the device cannot be killed, and must not keep this process alive.
-  const writing = tryTool(write, { ...waiting, isBackground: true });
+  const writing = tryTool(write, { ...waiting, isBackground: !isPatient });
   const ended = new AbortController();
-  const late = systemClock.sleep(writeMs, ended.signal).then(() => undefined);
-  const result = await Promise.race([writing, late]).finally(() => ended.abort());
+  const late = () => systemClock.sleep(writeMs, ended.signal).then(() => undefined);
+  const outcome = isPatient ? writing : Promise.race([writing, late()]);
+  const result = await outcome.finally(() => ended.abort());
   if (result === undefined) throw refusal('busy', device.problem ?? 'the cloud does not answer');
   if (result.failure !== undefined)
     throw refusal('conflict', device.problem ?? result.failure.message);

@@ -38,13 +38,14 @@ const capabilities = [
 ];
 
 export function nodeService(parts: NodeParts, clock: Clock): Calls {
-  const alone = oneAtATime();
+  const deviceOf = (volumeId: string) =>
+    new ExportDevice(join(stateRoot, `${volumeId}-${parts.nodeId.slice(-12)}`), clock);
+  const alone = oneAtATime((id) => (isId(id) ? deviceOf(id).whyWaiting : undefined));
   const stagedAt = ({ volumeId, path }: AtPath, field: string): Staged => {
     required(volumeId, 'volume_id');
     required(path, field);
     if (!isId(volumeId)) throw notHere({ volumeId, path });
-    const folder = join(stateRoot, `${volumeId}-${parts.nodeId.slice(-12)}`);
-    return { volumeId, device: new ExportDevice(folder, clock), path: pathIn(path, field) };
+    return { volumeId, device: deviceOf(volumeId), path: pathIn(path, field) };
   };
   const stagingOf = ({ volumeId, stagingTargetPath: path }: NodeStage) =>
     stagedAt({ volumeId, path }, 'staging_target_path');

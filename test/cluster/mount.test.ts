@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { TcpRelay } from '#common/testing/tcp-relay';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { launcher, type RunOptions, run, runOk, TestCloud } from '../support/cloud.ts';
@@ -150,6 +151,24 @@ test('a mount grows with its volume, and fails once its export is revoked', asyn
   await expect(repeat()).rejects.toThrow('has been revoked');
   await unmount(second);
   await expectNothingOf(second);
+});
+
+test('an unmounting that waits for the cloud says why', async () => {
+  const { nbd = '' } = await machine.call('volume-create', { name: 'far', size });
+  const { host, hostname, port } = new URL(nbd);
+  const relay = await TcpRelay.start({ host: hostname, port: Number(port) });
+  await mount(nbd.replace(host, relay.address), second);
+  // This process is the relay, and must not wait for the device.
+  await inside(['touch', at(second, 'file')]);
+  relay.close();
+  const words = ['--mount', `--target=${namespace.pid}`, launcher, 'volume', 'unmount', at(second)];
+  const command = spawn('nsenter', words);
+  expect(String(await once(command.stdout, 'data'))).toContain('Waiting, because no gateway');
+  command.kill();
+  await once(command, 'exit');
+  await expect(unmount(second)).rejects.toThrow('wait, because no gateway');
+  await unmount(second, '--force');
+  await until(() => expectNothingOf(second));
 });
 
 test('a volume with one written sector is not formatted, and nothing is left', async () => {

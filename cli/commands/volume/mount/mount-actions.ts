@@ -32,6 +32,7 @@ export interface MountRequest extends MountOptions, DataOptions {
 
 /** Less than the 90 s after which systemd kills a unit's command. */
 const usersMs = 60_000;
+const lookMs = 1_000;
 const everySecond = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: Infinity };
 
 export async function mountVolume(source: string, folder: string, how: MountRequest) {
@@ -58,7 +59,7 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
   const unit = new BootUnit(point);
   const order = new ShutdownOrder(point, unit);
   const readOnly = how.readOnly === true || how.snapshot !== undefined;
-  await point.locked(() =>
+  await workOn(point, () =>
     withUndo(point, async (undo, signal) => {
       const known = point.record ?? unit.record;
       if (point.mountedDevice !== undefined && !point.isMounted)
@@ -89,12 +90,25 @@ export async function unmountVolume(folder: string, how: { force?: boolean; keep
     throw new Failure('missing', 'not-mounted', message);
   }
   if (how.force === true) point.disconnect();
-  const release = () => point.locked(() => point.release(how));
+  const release = () => workOn(point, () => point.release(how));
   await ((await isShuttingDown()) ? outlastUsers(point, release) : release());
   if (how.keep === true) return;
   await unit.remove();
   await new ShutdownOrder(point, unit).remove();
   if (record.own !== undefined) await revoke(record.own);
+}
+
+/** Holds the mount point's lock, and says why the work waits. Its tools cannot tell. */
+async function workOn(point: MountPoint, work: () => Promise<void>): Promise<void> {
+  let said: string | undefined;
+  const look = () => {
+    const why = point.whyWaiting;
+    if (why !== undefined && why !== said) print(`Waiting, because ${why}. Check pileus status.`);
+    said = why ?? said;
+    timer = systemClock.after(lookMs, look);
+  };
+  let timer = systemClock.after(lookMs, look);
+  await point.locked(work).finally(() => timer.cancel());
 }
 
 /** At shutdown the folder's users are being stopped too. One that stays finds its data synced. */

@@ -75,6 +75,10 @@ export class MountPoint {
     return this.record?.readOnly === true || hasReadOnlyType(this.folder);
   }
 
+  get whyWaiting(): string | undefined {
+    return this.device.whyWaiting;
+  }
+
   /** Keeps other commands away from this mount point while `work` runs. */
   async locked<T>(work: () => Promise<T>): Promise<T> {
     const lock = `${this.state}.lock`;
@@ -110,7 +114,8 @@ export class MountPoint {
     await device.attach({ uri, psk, addresses, ...terms });
     const { type, isNew } = await ensureFileSystem(device);
     await mountFileSystem(device, folder, { type, readOnly, options });
-    if (!this.isReadOnly) await requireWritable(device, folder);
+    // Giving up would not help: the unmounting waits for the same writes.
+    if (!this.isReadOnly) await requireWritable(device, folder, { isPatient: true });
     return isNew;
   }
 
