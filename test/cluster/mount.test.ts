@@ -209,9 +209,14 @@ test("the boot unit's commands unmount and mount the volume", async () => {
     unit=$(ls /etc/systemd/system/multi-user.target.wants/pileus-mount-firstone-*)
     systemd-analyze verify "$unit" /run/systemd/system.control/pileus-unmount-*
     line() { sed -n "s/^$1//p" "$unit"; }
+    record=$(line StandardInput=file:)
+    # As if the cloud had had another address, which a repetition without --boot replaces.
+    sed -i s/127.0.0.1/localhost/g "$record"
+    "$0" volume mount disk "$1" --data data >&2
+    grep -o localhost "$record" || true
     eval "$(line ExecStop=)"
     ls "$1"
-    eval "$(line ExecStart=)" <"$(line StandardInput=file:)" >&2
+    eval "$(line ExecStart=)" <"$record" >&2
     cat "$1/file"`;
   const command = ['--mount', 'sh', '-ec', script, launcher, at(first)];
   const { code, stdout, stderr } = await run('unshare', command, { cwd: at() });

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Failure } from '#common/failure';
 import { ifThere } from '#common/if-there';
+import { gatewaysOf } from '#common/mounts/export-address';
 import { launcherPath } from '#common/system/environment';
 import { runTool } from '#common/system/tools';
 import { type MountOptions, type MountPoint, type MountRecord, readRecord } from './mount-point.ts';
@@ -27,9 +28,16 @@ export class BootUnit {
     if (!fs.existsSync(dirname(this.path)))
       throw new Failure('missing', 'tool-missing', 'This host has no systemd. Omit --boot');
     fs.mkdirSync(dirname(this.recordPath), { recursive: true, mode: 0o700 });
-    fs.writeFileSync(this.recordPath, JSON.stringify(record), { mode: 0o600, flush: true });
+    this.save(record);
     fs.writeFileSync(this.path, this.textOf(record, how), { flush: true });
     await runTool(['systemctl', 'enable', this.name]);
+  }
+
+  /** An installed unit uses the record's addresses from its next start on. */
+  readdress(record: MountRecord): void {
+    const known = this.record;
+    if (known !== undefined && gatewaysOf(known).join() !== gatewaysOf(record).join())
+      this.save(record);
   }
 
   /** Whether a command's input is this unit's record, so that the unit is running it. */
@@ -49,6 +57,12 @@ export class BootUnit {
       fs.rmSync(this.path);
     }
     fs.rmSync(this.recordPath, { force: true });
+  }
+
+  private save(record: MountRecord): void {
+    const draft = `${this.recordPath}.new`;
+    fs.writeFileSync(draft, JSON.stringify(record), { mode: 0o600, flush: true });
+    fs.renameSync(draft, this.recordPath);
   }
 
   private textOf({ folder, readOnly }: MountRecord, how: MountOptions): string {

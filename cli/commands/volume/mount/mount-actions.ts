@@ -71,7 +71,7 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
       if (point.isMounted) await point.confirm(record);
       else await mountNew(point, { record, how, undo, signal, isPatient: unit.isInput(input) });
       await order.install(record.own && findRunningPid(dataFolder(record.own.data)));
-      if (how.boot !== true) return;
+      if (how.boot !== true) return unit.readdress(record);
       if (unit.record === undefined) undo.push(() => unit.remove());
       await unit.install(record, how);
     }),
