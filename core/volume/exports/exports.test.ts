@@ -1,5 +1,6 @@
 /** The exports API. */
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { Failure } from '#common';
 import { startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
 
 let cloud: VolumeCloud;
@@ -192,4 +193,19 @@ test('deleting a mount fences its host, and deleting another export does not', a
     await ask(204, 'member', 'DELETE', `${path}/exports/${name}`);
   }
   expect(detach.mock.calls.map(([, , options]) => options)).toEqual([{}, { force: true }]);
+});
+
+test('an export whose deletion has failed is refused with the remedy', async () => {
+  const { path, add } = await newVolume();
+  await add({ name: 'mount-web1' });
+  const detach = vi.spyOn(cloud.engine, 'detach');
+  onTestFinished(() => detach.mockRestore());
+  detach.mockRejectedValueOnce(new Failure('busy', 'cluster-full', 'The cluster is full'));
+  const remove = () => cloud.call('member', 'DELETE', `${path}/exports/mount-web1`);
+  expect((await remove()).status).not.toBe(204);
+  const body = { export: { name: 'mount-web1' } };
+  const refusal = await ask(409, 'member', 'POST', `${path}/exports`, body);
+  expect(JSON.stringify(refusal)).toContain('Delete it again');
+  expect((await remove()).status).toBe(204);
+  await add({ name: 'mount-web1' });
 });

@@ -41,8 +41,11 @@ export async function reserveExport(
   if (present !== undefined) {
     const isSame =
       present.mode === mode && (present.export_snapshot ?? undefined) === spec.snapshot;
-    if (!isExport(present) || !isSame || present.stage === 'detaching')
-      throw nameTaken(volume.id, engineIdOf(present));
+    if (isExport(present) && present.stage === 'detaching')
+      throw volumeFailure('refused-conflict', {
+        why: `The deletion of the export ${spec.name} of volume ${volume.id} has not finished. Delete it again, or run: pileus volume detach ${volume.id} ${spec.name}`,
+      });
+    if (!isExport(present) || !isSame) throw nameTaken(volume.id, engineIdOf(present));
     // A known creator stays, since that user has the secret.
     const creator = { export_creator: present.export_creator ?? spec.creator };
     await updateRows(transaction, 'volume_attachment', { id: present.id }, creator);
