@@ -173,9 +173,13 @@ export class ExportDevice {
   /** Undoes whatever part of `attach` has happened. Without `force`, a device in use stays. */
   async detach({ force = false } = {}): Promise<void> {
     if (!fs.existsSync(this.folder)) return;
-    for (const device of this.loops) await runTool(['losetup', '--detach', device], waiting);
-    // A loop device outlasts its detachment while a mount uses it, as in a container.
     const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
+    for (const device of this.loops) {
+      const { failure } = await tryTool(['losetup', '--detach', device], waiting);
+      // An earlier detachment takes effect when the device's last user ends, which may be now.
+      if (failure && !(await pollUntil(polling, () => !this.loops.includes(device)))) throw failure;
+    }
+    // A loop device outlasts its detachment while a mount uses it, as in a container.
     if (!force && !(await pollUntil(polling, () => this.loops.length === 0))) {
       const { path, whyWaiting } = this;
       const message =
