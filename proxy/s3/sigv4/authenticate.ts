@@ -59,7 +59,13 @@ export async function authenticate(
   // An empty header counts as absent.
   const authorization = head.headers.get('authorization') || undefined;
   const presigned = query.has('X-Amz-Signature') || query.has('X-Amz-Algorithm');
-  if (authorization !== undefined) {
+  const presignedV2 = query.has('Signature') && query.has('AWSAccessKeyId');
+  // Browsers and git-lfs send a site's own credentials along when they follow a link on its host.
+  const isIgnored =
+    options.followsMinio === true &&
+    (presigned || presignedV2) &&
+    !authorization?.startsWith('AWS');
+  if (authorization !== undefined && !isIgnored) {
     if (presigned)
       throw new S3Failure('InvalidArgument', {
         message:
@@ -70,8 +76,7 @@ export async function authenticate(
     return authenticateHeader(head, authorization, options);
   }
   if (presigned) return authenticatePresigned(head, query, options);
-  if (query.has('Signature') && query.has('AWSAccessKeyId'))
-    return authenticateV2(head, query, options);
+  if (presignedV2) return authenticateV2(head, query, options);
   const token = head.headers.get('x-auth-token');
   const caller = token ? await callerWith(token, options) : undefined;
   return { caller, payload: anonymousPayload(head), head, signature: undefined };

@@ -291,6 +291,20 @@ describe('signature parameters', () => {
     expect(await codeOf(prove(hashed))).toBe('accepted');
   });
 
+  test("a link ignores a site's own credentials, but only as MinIO does", async () => {
+    const link = signedHead({ ...plain, presign: true });
+    const outcome = (head: RequestHead, authorization: string, followsMinio = true) =>
+      codeOf(prove(withHeaders(head, { authorization }), { followsMinio }));
+    const basic = 'Basic dXNlcjp3b3Jk';
+    expect(await outcome(link, basic)).toBe('accepted');
+    expect(await outcome({ ...link, method: 'DELETE' }, basic)).toBe('SignatureDoesNotMatch');
+    const query = `AWSAccessKeyId=${credentials.accessKeyId}&Expires=2000000000&Signature=${'x'.repeat(27)}%3D`;
+    expect(await outcome({ ...link, query }, basic)).toBe('SignatureDoesNotMatch');
+    expect(await outcome(link, basic, false)).toBe('InvalidArgument');
+    expect(await outcome(link, 'AWS key:signature')).toBe('InvalidArgument');
+    expect(await outcome(signedHead(plain), basic)).toBe('InvalidArgument');
+  });
+
   test('a presigned request has a valid date, its own region and exact time limits', async () => {
     const head = signedHead({ ...plain, presign: true });
     for (const ms of [-900_000, 600_000]) {
