@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
-import { importedTimeUs, isImporting, isLifecycleHeld } from '#objects';
+import { importedTimeUs, isImporting, isLifecycleHeld, manifestField } from '#objects';
 import type { CloudVolumes } from './cloud-volumes.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
@@ -168,7 +168,7 @@ describe('a restored bucket', () => {
     const restore = (to: string) => site.call('backup-restore-bucket', { name: 'photos', to });
     await site.work();
     await expect(restore('theirs')).rejects.toThrow(withCode('container-name-taken'));
-    await site.put('large', '', { kind: 'dlo' });
+    await site.put('large', '', { kind: 'dlo', system: { [manifestField]: 'segments/large/' } });
     await site.backUp();
     await expect(restore('old')).rejects.toThrow(withCode('import-refused'));
     site.parts.projectIds = async () => ['a', 'b', 'new'];
@@ -178,13 +178,25 @@ describe('a restored bucket', () => {
     expect(await into('new')).toMatchObject({ account: 'AUTH_new', name: 'photos' });
   });
 
+  test('takes no new name with an object that a POST has made a manifest', async () => {
+    const site = await protectedSite();
+    await site.put('large', '');
+    await site.objects.objects.update({ container: await site.open(), name: 'large' }, (one) => ({
+      ...one,
+      system: { ...one.system, [manifestField]: 'segments/large/' },
+    }));
+    await site.work();
+    const restoring = site.call('backup-restore-bucket', { name: 'photos', to: 'old' });
+    await expect(restoring).rejects.toThrow(withCode('import-refused'));
+  });
+
   test('with large objects joins only the restored containers of its own project', async () => {
     const site = await protectedSite();
     site.parts.projectIds = async () => ['a', 'b', 'c', 'd'];
     site.parts.owners = async () => ({ accounts: [account, 'AUTH_b'], projects: [] });
     for (const owner of [account, 'AUTH_b'])
       await site.objects.containers.create({ account: owner, name: 'segments' });
-    await site.put('large', '', { kind: 'dlo' });
+    await site.put('large', '', { kind: 'dlo', system: { [manifestField]: 'segments/large/' } });
     await site.work();
     const restore = (name: string, project: string, more = {}) =>
       site.call('backup-restore-bucket', { name, project, ...more });

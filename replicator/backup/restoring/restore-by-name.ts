@@ -2,7 +2,13 @@
 
 import { Failure, isFailure } from '#common';
 import { shellWord } from '#common/system/environment';
-import { type Container, type ContainerName, containerNames, withStrangersBlocked } from '#objects';
+import {
+  type Container,
+  type ContainerName,
+  containerNames,
+  isManifest,
+  withStrangersBlocked,
+} from '#objects';
 import type { CloudParts } from '../cloud-parts.ts';
 import { markDamage } from '../marks.ts';
 import { bucketId, bucketKey, parseObjectKey } from '../repository/entries.ts';
@@ -111,7 +117,7 @@ async function refuseEmptySelection(request: NamedRestore, bucket: ContainerName
 async function refuseManifests(request: NamedRestore, bucket: ContainerName) {
   for await (const [key, { row }] of selectedIn(request, bucket)) {
     const { name } = parseObjectKey(key);
-    if (row === undefined || !['slo', 'dlo'].includes(decodeVersion(name, row).info.kind)) continue;
+    if (row === undefined || !isManifest(decodeVersion(name, row).info)) continue;
     const message = `Bucket ${bucket.name} has Swift large objects, such as ${name}, which find their segments by name. Restore it and the container of its segments into a new project, with --project and without --to`;
     throw new Failure('conflict', 'import-refused', message);
   }
