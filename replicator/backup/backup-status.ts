@@ -10,7 +10,7 @@ import {
 import { defaultScrubMs } from './default-plan.ts';
 import { findScrub } from './marks.ts';
 import { placeOf } from './repository/file-store.ts';
-import type { Findings } from './schemas.ts';
+import { type Findings, needsEarlier } from './schemas.ts';
 
 interface Stored {
   /** Absent unless the cloud is protected. */
@@ -126,7 +126,7 @@ function notesOf({ protection, restore }: Stored, clock: Clock): string[] {
           'the scrub is behind its schedule. If the line is too slow, raise `pileus backup protect --scrub`',
         ]
       : []),
-    ...(newest?.failures.count
+    ...(newest && needsEarlier(newest)
       ? [
           'the last complete backup and all later ones are kept until what cannot be read is restored, deleted or excluded',
         ]

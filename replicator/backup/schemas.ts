@@ -67,10 +67,16 @@ export const BackupSummary = Type.Object({
   sentBytes: Type.Number(),
   /** What could not be read. */
   failures: Findings,
+  /** How many of those are large objects that clients kept replacing. */
+  overtaken: Type.Optional(Type.Number()),
   /** What no backup can carry. */
   omissions: Findings,
 });
 export type BackupSummary = Static<typeof BackupSummary>;
+
+/** An earlier backup may have the only good copy of what it lacks, unless clients replaced that. */
+export const needsEarlier = ({ failures, overtaken = 0 }: BackupSummary): boolean =>
+  failures.count > overtaken;
 
 export const Proof = Type.Object({
   id: Type.String(),

@@ -1,7 +1,7 @@
 /**
  * Deletes the backups that are past the retention, and the files that only they name.
  *
- * 1. Find the newest complete backup that may displace the earlier ones. It stays, with all later.
+ * 1. Find the newest backup that may displace the earlier ones. It stays, with all later.
  * 2. Mark the files of each of these whose parent is not among them.
  * 3. Delete the earlier manifests, and then the unmarked files of earlier generations.
  *
@@ -9,7 +9,7 @@
  * the marks also cover all later backups, and one that is being written.
  */
 import { assert, inParallel } from '#common';
-import type { BackupSummary } from '../schemas.ts';
+import { type BackupSummary, needsEarlier } from '../schemas.ts';
 import { FileSet, listFiles } from './data-files.ts';
 import { listBackups, manifestPath } from './manifests.ts';
 import { filesOf, namedFiles } from './named-files.ts';
@@ -36,7 +36,8 @@ export async function* prune(
   const unknown = new Set(all.flatMap(({ id, manifest }) => (manifest ? [] : generationOf(id))));
   const base = all.findLast(
     ({ id, manifest }) =>
-      manifest?.summary.failures.count === 0 &&
+      manifest !== undefined &&
+      !needsEarlier(manifest.summary) &&
       !unknown.has(generationOf(id)) &&
       mayDisplace(manifest.summary),
   );

@@ -5,7 +5,7 @@ import { Failure } from '#common';
 import { assemble, manifestField, type ObjectService } from '#objects';
 import { restoreBuckets } from '../restoring/restore-cloud.ts';
 import { testAccess } from '../testing/memory-files.ts';
-import { account, idsOf, openSite, protectedSite, type Site } from '../testing/site.ts';
+import { account, idsOf, keepMs, openSite, protectedSite, type Site } from '../testing/site.ts';
 
 type Kind = 'slo' | 'dlo';
 
@@ -79,7 +79,7 @@ test.each([
   },
 );
 
-test('one that changes at every attempt is named', async () => {
+test('one that changes at every attempt is named, and stops no pruning', async () => {
   const site = await protectedSite();
   let turn = 0;
   await upload(site, 'dlo', 'segments', turn++);
@@ -92,6 +92,12 @@ test('one that changes at every attempt is named', async () => {
   expect((await site.work()).protection?.newest?.failures.examples).toEqual([
     expect.stringContaining(`the segments of object ${account}/photos/dump: The object changed`),
   ]);
+  await site.backUp();
+  const [, ...later] = await idsOf(site);
+  site.skip(2 * keepMs);
+  const { notes, protection } = await site.backUp();
+  expect(await idsOf(site)).toEqual([...later, protection?.newest?.id]);
+  expect(notes).toEqual([]);
 });
 
 test('segments in an excluded bucket are named, and a broken object is no failure', async () => {

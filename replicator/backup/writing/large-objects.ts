@@ -52,7 +52,9 @@ export async function completeLargeObjects(
         writing.signal.throwIfAborted();
         if (!isFailure(error) || error.code.startsWith('backup-')) throw error;
         const text = `the segments of ${describeVersion(key)}: ${error.message}`;
-        addFinding(manifest.summary.failures, text);
+        const { summary } = manifest;
+        addFinding(summary.failures, text);
+        if (error.facts.isOvertaken) summary.overtaken = (summary.overtaken ?? 0) + 1;
       }
   }
 }
@@ -174,4 +176,7 @@ async function ensureBucket({ objects, editor }: Completing, bucket: ContainerNa
 }
 
 const changed = (cause: string): Failure =>
-  new Failure('conflict', 'segment-changed', `${cause}. The next backup tries again`);
+  new Failure('conflict', 'segment-changed', `${cause}. The next backup tries again`, {
+    facts: { isOvertaken: true },
+    worded: true,
+  });
