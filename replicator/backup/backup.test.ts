@@ -225,7 +225,11 @@ describe('a restored bucket', () => {
     const other = await restored(site);
     await expect(other.read()).rejects.toThrow(withCode('import-source-failed'));
     await other.clock.advance(20_000);
-    expect(await other.work()).toMatchObject({ restoringBuckets: 1, isRestoreStuck: true });
+    expect(await other.work()).toMatchObject({
+      restoringBuckets: 1,
+      isRestoreStuck: true,
+      problems: [expect.stringContaining(`import cancel photos --project ${account}`)],
+    });
   });
 });
 
