@@ -20,7 +20,7 @@ function goldenSite() {
 test('version 1 opens with its passphrase, also after the loss of one key file', async () => {
   const site = goldenSite();
   site.files.delete('key');
-  await expect(unlock(site, ['another'])).rejects.toThrow(withCode('wrong-passphrase'));
+  await expect(unlock(site, ['another'])).rejects.toThrow(withCode('wrong-passphrase', 'set last'));
   const repository = await unlock(site, ['grüne Wiese']);
   await site.call('backup-restore-bucket', { repository, name: 'photos' });
   expect(await site.read()).toEqual(site.versions);

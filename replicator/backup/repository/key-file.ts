@@ -43,10 +43,16 @@ export async function unlock(
       return { target, id, cloudId, key, keyFile: file.toString('base64') };
     } catch (error) {
       if (!isFailure(error)) throw error;
-      refusal = error;
+      refusal = error.code === 'wrong-passphrase' ? wrongPassphrase(target, error) : error;
     }
   }
   throw refusal;
+}
+
+function wrongPassphrase(target: BackupTarget, cause: Failure): Failure {
+  const when = target.asOfMs === undefined ? '' : ' before the time of --as-of';
+  const message = `Wrong passphrase for the backups at ${placeOf(target)}. Enter the one that \`backup protect\` or \`backup passphrase\` set last${when}`;
+  return new Failure(cause.kind, cause.code, message, { cause });
 }
 
 export async function createRepository(
