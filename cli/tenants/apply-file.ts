@@ -15,7 +15,7 @@ import { progressLine } from '../progress.ts';
 import type { Call, Connection } from './connection.ts';
 import { refuseMistakes, type TenantsFile } from './file/tenants-file.ts';
 import { Mistake } from './file/yaml-tree.ts';
-import { type Change, stages } from './plan/plan.ts';
+import { type Change, rankOf } from './plan/plan.ts';
 import { planTenants } from './plan/plan-tenants.ts';
 import { readCloud } from './read-cloud.ts';
 
@@ -64,8 +64,6 @@ export async function planFile(
       plan.mistakes.push(new Mistake(line, `erasure: ${error.message}`));
     });
   refuseMistakes(file.path, plan.mistakes);
-  const rankOf = ({ action, kind, isLate }: Change) =>
-    stages.indexOf(kind) + (action === 'remove' || isLate ? stages.length : 0);
   const changes = plan.changes.toSorted((one, other) => rankOf(one) - rankOf(other));
   return { changes, omitted: plan.omitted.toSorted() };
 }

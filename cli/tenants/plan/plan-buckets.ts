@@ -61,6 +61,7 @@ function planBucket(plan: Plan, subject: Subject): void {
   // The policy may deny what opening the bucket allows, and the run may stop between the two.
   const opensLate =
     isOpened &&
+    present?.public !== 'list' &&
     Boolean(wanted.public ?? wanted.website) &&
     wanted.policy !== null &&
     policy !== undefined;
@@ -217,6 +218,7 @@ function planGrants(plan: Plan, { project, container, wanted, present }: Subject
       kind: 'grant',
       name: `of bucket ${container} to ${user}`,
       details: [[before, right].filter(Boolean).join(' -> ')],
+      isEarly: before === 'write' && right === 'read',
       make: (call) =>
         call('tenant-grant-set', { project, container, user, right: right ?? 'none' }),
     };

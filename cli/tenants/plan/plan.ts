@@ -11,16 +11,7 @@ import type { Cloud } from '../read-cloud.ts';
  * precede users, because a change of a bucket reads the IAM users of its project. Policies precede
  * keys and grants, so that a run that stops has given no access without its `Deny`.
  */
-export const stages = [
-  'project',
-  'bucket',
-  'user',
-  'role',
-  'policy',
-  'key',
-  'grant',
-  'volume',
-] as const;
+const stages = ['project', 'bucket', 'user', 'role', 'policy', 'key', 'grant', 'volume'] as const;
 
 export interface Change {
   readonly action: 'create' | 'change' | 'remove';
@@ -32,7 +23,16 @@ export interface Change {
   readonly warning?: string | undefined;
   /** It is made with the removals, after the other changes. */
   readonly isLate?: boolean;
+  /** It lowers a right, and precedes the policies, which may lose a `Deny`. */
+  readonly isEarly?: boolean;
   readonly make: (call: Call) => Promise<unknown>;
+}
+
+/** A policy is removed last, because its `Deny` may limit what is removed with it. */
+export function rankOf({ action, kind, isLate, isEarly }: Change): number {
+  if (action === 'remove' && kind === 'policy') return 2 * stages.length;
+  if (isEarly) return stages.indexOf('policy') - 1;
+  return stages.indexOf(kind) + (action === 'remove' || isLate ? stages.length : 0);
 }
 
 export interface Difference<F extends Fields> {

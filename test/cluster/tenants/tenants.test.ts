@@ -338,6 +338,21 @@ test('a Deny is in force before the access that it limits is given', async () =>
   await apply(text);
 });
 
+test('a right is lowered before its policy changes, and removed before its policy is', async () => {
+  const limited = (fields: string) => `projects: {shop: {buckets: {limited: {${fields}}}}}`;
+  const policy = (sid: string) => onBucket('limited', `Sid: ${sid}, Effect: Deny, Principal: "*"`);
+  await apply(limited(`public: list, grants: {web: write}, ${policy('One')}`));
+  expect(await titles(limited(`public: read, grants: {web: read}, ${policy('Two')}`))).toEqual([
+    expect.stringContaining('change bucket limited'),
+    'change grant of bucket limited to web',
+    'change policy of bucket limited',
+  ]);
+  expect(await titles(limited('grants: {web: none}, policy: none'))).toEqual([
+    'remove grant of bucket limited to web',
+    'remove policy of bucket limited',
+  ]);
+});
+
 test('a user that is created again gets what the policy gives its name, in one run', async () => {
   const principal = `Principal: {AWS: "arn:aws:iam::\${project:shop}:user/again"}`;
   const text = `projects: {shop: {iamUsers: {again: {keys: {again-key: {secretEnv: ONE}}}}, buckets: {bound: {${onBucket('bound', `Effect: Allow, ${principal}`)}}}}}`;
