@@ -23,7 +23,13 @@ import {
   withRates,
 } from '#objects';
 import type { Code } from '#quorum';
-import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
+import {
+  decodedEntry,
+  entriesOf,
+  isPublicEntry,
+  readAclField,
+  writeAclField,
+} from '../access/entries.ts';
 import { withChanges } from '../s3/config/bucket-document.ts';
 import {
   type BucketOptions,
@@ -271,7 +277,7 @@ const withQuota = (fields: Fields, { bytes, objects }: Partial<ObjectQuota>): Fi
 function withGrant(system: Fields, userId: string, access: 'none' | 'read' | 'write'): Fields {
   const entry = `*:${userId}`;
   const aclOf = (field: string, isGranted: boolean) => {
-    const others = entriesOf(system, field).filter((one) => one !== entry);
+    const others = entriesOf(system, field).filter((one) => decodedEntry(one) !== entry);
     const acl = (isGranted ? [...others, entry] : others).join();
     if (!isGranted || acl.length <= aclLengthMax) return acl || undefined;
     const message = `The bucket's ACL has no room for another user. Give the user a role in the bucket's project instead`;
@@ -284,8 +290,8 @@ function withGrant(system: Fields, userId: string, access: 'none' | 'read' | 'wr
 }
 
 export function grantsOf({ system }: Container): BucketState['grants'] {
-  const writers = entriesOf(system, writeAclField);
-  return [...new Set([...entriesOf(system, readAclField), ...writers])]
+  const writers = entriesOf(system, writeAclField).map(decodedEntry);
+  return [...new Set([...entriesOf(system, readAclField).map(decodedEntry), ...writers])]
     .filter((entry) => entry.startsWith('*:') && !isPublicEntry(entry))
     .map((entry) => ({ user_id: entry.slice(2), read_only: !writers.includes(entry) }));
 }

@@ -372,7 +372,7 @@ test('a key follows its user to another project', async () => {
 
 test('a grant by name is revoked, and other entries of an ACL are reported', async () => {
   await apply('users: {named: {roles: {web: member}, keys: {named-key: {secretEnv: ONE}}}}');
-  await asOwner('PUT', '/by-name', { 'x-container-read': '*:named,data:data' });
+  await asOwner('PUT', '/by-name', { 'x-container-read': '*:named,*:n%61med,data:data' });
   expect(await status('named-key', secrets.ONE, 'GET /by-name')).toBe(200);
   const text = 'projects: {shop: {buckets: {by-name: {grants: {named: none}}}}}';
   await apply(text);
