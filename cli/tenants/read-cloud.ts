@@ -181,7 +181,7 @@ async function readBuckets(call: Call, cloud: Cloud, { project, names, iam }: Bu
         else if (grants.get(user) !== 'write') grants.set(user, read_only ? 'read' : 'write');
       }
       const others = isBucketName(one.name) ? one.others : ['a Swift container without an S3 name'];
-      const closed = isClosedSite(one) ? ['its website, since the bucket is not public'] : [];
+      const closed = isClosedSite(one) ? ['its website, which would open all of its objects'] : [];
       for (const what of [...others, ...closed, ...acls])
         cloud.undescribed.push(`bucket ${one.name}: ${what}`);
       const policy = one.policy === null ? null : cloud.policyOf(one.policy);
