@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { Failure, isFailure, messageOf, systemCodeOf } from './failure.ts';
 
 describe('Failure', () => {
-  test('appends its facts to the message, except undefined ones', () => {
+  test('appends its facts to the message, except undefined ones and flags', () => {
     const failure = new Failure('busy', 'disk-full', 'The disk is full', {
-      facts: { path: '/d', free: 0, why: undefined },
+      facts: { path: '/d', free: 0, why: undefined, isReclaiming: true },
     });
     expect(failure.message).toBe('The disk is full path=/d free=0');
     expect(failure.sentence).toBe('The disk is full');

@@ -20,7 +20,10 @@ export type FailureKind =
   | 'closed'
   | 'bug';
 
-/** Appended to the message as `key=value`. Never put a secret in one. */
+/**
+ * Appended to the message as `key=value`. `said` quotes other errors, and is put in parentheses
+ * instead. A boolean is a flag for code, and is left out. Never put a secret in one.
+ */
 export type Facts = Readonly<Record<string, string | number | boolean | undefined>>;
 
 export interface FailureOptions {
@@ -58,8 +61,12 @@ export class Failure extends Error {
 
 function renderFacts(facts: Facts | undefined): string {
   if (facts === undefined) return '';
-  const known = Object.entries(facts).filter(([, value]) => value !== undefined);
-  return known.map(([key, value]) => ` ${key}=${value}`).join('');
+  const known = Object.entries(facts).filter(
+    ([, one]) => one !== undefined && typeof one !== 'boolean',
+  );
+  return known
+    .map(([key, value]) => (key === 'said' ? ` (${value})` : ` ${key}=${value}`))
+    .join('');
 }
 
 /** Checks an invariant, also in production, where continuing could lose data. Not for input. */

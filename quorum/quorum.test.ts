@@ -103,6 +103,11 @@ describe('quorumFailure', () => {
     expect(failure).toMatchObject({ kind: 'unreachable', code: 'no-quorum' });
     expect(failure.message).toContain('device d2: Lost; device d3: Full');
     expect(failure.cause).toBeInstanceOf(AggregateError);
+    expect(failure.message).toBe(
+      `${failure.sentence} (write request; device d2: Lost; device d3: Full)`,
+    );
+    // Tenants are shown the sentence.
+    expect(failure.sentence).not.toContain('d2');
   });
 
   it('passes on a failure that the caller can act on', () => {

@@ -135,7 +135,8 @@ export function quorumFailure(what: string, failures: readonly ReplicaFailure[])
   // By the name that `status` shows: the ring ID 3 is d4, and an operator would take it for d3.
   const replies = failures.map(({ device, error }) => `device d${device + 1}: ${messageOf(error)}`);
   const errors = failures.map(({ error }) => error);
-  const options = { facts: { what, said: replies.join('; ') }, cause: new AggregateError(errors) };
+  const said = [`${what} request`, ...replies].join('; ');
+  const options = { facts: { said }, cause: new AggregateError(errors) };
   const agreed = agreedFailure(errors);
   if (agreed === undefined) {
     const message = 'No quorum: too few replicas responded. Check the devices with `pileus status`';
