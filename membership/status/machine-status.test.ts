@@ -164,3 +164,13 @@ test('a file system that two members share counts once', async () => {
   ]);
   expect(capacity.rawFreeBytes / 3).toBe(devices[0]?.freeBytes);
 });
+
+test("a write log is overhead of one device on its file system, and no other program's", async () => {
+  const reports = [
+    { name: 'm0', fileSystems: { d1: 'a', d2: 'a' }, writeLog: { fileSystem: 'a', bytes: 100 } },
+    { name: 'm1', fileSystems: { d3: 'a', d4: 'b' }, writeLog: { fileSystem: 'a', bytes: 20 } },
+    { name: 'm2', fileSystems: { d5: 'z', d6: 'z' }, writeLog: { fileSystem: 'ssd', bytes: 3 } },
+  ];
+  const { devices } = await (await clusterOf({ reports })).status();
+  expect(devices.map(({ overheadBytes }) => overheadBytes)).toEqual([120, 0, 0, 0, 0, 0]);
+});

@@ -1,6 +1,6 @@
-/** Finds the devices that share a file system, also those of several members on one host. */
+/** Finds the devices and write logs that share a file system, also across members on one host. */
 
-import { unlessLate } from '#common';
+import { ifThere, sumOf, unlessLate } from '#common';
 import { machineTime } from '#common/system/machine-time';
 import type { DeviceService } from '#wire';
 import type { DataFolder } from '../folder/data-folder.ts';
@@ -8,7 +8,10 @@ import { deviceName } from '../folder/device-name.ts';
 import { fileSystemOf } from '../folder/mount-table.ts';
 import { findMountOf } from '../folder/mounts.ts';
 import type { Membership } from '../membership.ts';
-import type { FileSystems, MachineReport } from './machine-types.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
+import type { MachineReport } from './machine-types.ts';
+
+export type FileSystemReport = Pick<MachineReport, 'fileSystems' | 'writeLog'>;
 
 const statMsMax = 300;
 
@@ -18,7 +21,7 @@ const statMsMax = 300;
 export function watchFileSystems(
   folder: DataFolder,
   membership: Pick<Membership, 'clock' | 'local'>,
-): () => Promise<FileSystems> {
+): () => Promise<FileSystemReport> {
   const { bootId } = machineTime(folder.files);
   const known = new WeakMap<DeviceService, Promise<string | undefined>>();
   const identify = ([id, device]: readonly [number, DeviceService]) => {
@@ -37,14 +40,44 @@ export function watchFileSystems(
     const systems = await Promise.all([...membership.local].map(identify));
     // A device number is unique within a kernel. Without a boot ID, no other member matches.
     const kernel = bootId || names[0];
-    return Object.fromEntries(names.map((name, at) => [name, `${kernel} ${systems[at] ?? name}`]));
+    const fileSystems = names.map((name, at) => [name, `${kernel} ${systems[at] ?? name}`]);
+    const log = await measureWriteLog(folder);
+    return {
+      fileSystems: Object.fromEntries(fileSystems),
+      ...(log && { writeLog: { ...log, fileSystem: `${kernel} ${log.fileSystem}` } }),
+    };
   };
 }
 
+/** Undefined without a gateway. */
+async function measureWriteLog({ files, path }: DataFolder): Promise<MachineReport['writeLog']> {
+  const mount = await findMountOf(files, path('gateway'));
+  if (mount === undefined) return undefined;
+  const names = files.readdirSync(path('gateway')).filter((name) => name.startsWith('log-'));
+  const sizes = names.map((name) => ifThere(() => files.statSync(path('gateway', name)).size) ?? 0);
+  return { fileSystem: fileSystemOf(mount), bytes: sumOf(sizes) };
+}
+
+/** A write log counts as overhead of the first working device on its file system, if any. */
+export function withWriteLogs(
+  devices: readonly RingDeviceStatus[],
+  reports: readonly FileSystemReport[],
+): RingDeviceStatus[] {
+  const systems = new Map(reports.flatMap(({ fileSystems = {} }) => Object.entries(fileSystems)));
+  const firstOn = (fileSystem: string) =>
+    devices.find(({ name, state }) => state !== 'failed' && systems.get(name) === fileSystem);
+  const logs = Map.groupBy(
+    reports.flatMap(({ writeLog }) => writeLog ?? []),
+    ({ fileSystem }) => firstOn(fileSystem),
+  );
+  return devices.map((device) => {
+    const bytes = sumOf((logs.get(device) ?? []).map((log) => log.bytes));
+    return bytes === 0 ? device : { ...device, overheadBytes: (device.overheadBytes ?? 0) + bytes };
+  });
+}
+
 /** The groups of devices that are on one file system. */
-export function sharedFileSystemsOf(
-  reports: readonly Pick<MachineReport, 'fileSystems'>[],
-): (readonly string[])[] {
+export function sharedFileSystemsOf(reports: readonly FileSystemReport[]): (readonly string[])[] {
   const devices = reports.flatMap(({ fileSystems = {} }) => Object.entries(fileSystems));
   const groups = [...Map.groupBy(devices, ([, fileSystem]) => fileSystem).values()];
   return groups.filter((group) => group.length > 1).map((group) => group.map(([name]) => name));

@@ -46,13 +46,16 @@ import { corruptRecordsOf, lostDataProblems, uncheckedLossProblems } from './los
 import { findLostDevices, isAcceptable, type RingState } from './lost-devices.ts';
 import { machineProblems, placementProblems, removalProblems } from './machine-problems.ts';
 import { type MachinesSummary, machineStatus, storageStateOf } from './machine-status.ts';
-import type { FileSystems } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 import { describeProblems, listProblems, ofKind } from './problem-kinds.ts';
 import { resilienceOf } from './resilience.ts';
 import { downServices, outageText } from './service-problems.ts';
 import { diskLossOf, sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
-import { sharedFileSystemsOf } from './shared-file-systems.ts';
+import {
+  type FileSystemReport,
+  sharedFileSystemsOf,
+  withWriteLogs,
+} from './shared-file-systems.ts';
 import type { ControlStatus } from './status-parts.ts';
 import { unbalancedCodeNotes } from './unbalanced-codes.ts';
 
@@ -85,7 +88,7 @@ export interface StatusParts {
   restored(): readonly string[];
   notes(): readonly string[];
   /** Of this machine. Members report theirs through `control`. */
-  fileSystems(): Promise<FileSystems>;
+  fileSystems(): Promise<FileSystemReport>;
   control(): Promise<ControlStatus>;
 }
 
@@ -114,8 +117,11 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const verdict = judgeLoss(view, damageOf(lines, stored));
     const blockedRefills = namesOf(verdict.blockedRefills);
     const present = [...lines.values()].filter(({ removed }) => removed !== true);
+    const reported = control.machines.filter((one) => one.fileSystems !== undefined);
+    const isOwnReported = reported.some(({ name }) => name === membership.member);
+    const fileSystems = isOwnReported ? reported : [...reported, await parts.fileSystems()];
     const { devices, jobs } = withBlockedRefills(
-      { devices: withRebuilds(present, allJobs), jobs: allJobs },
+      { devices: withRebuilds(withWriteLogs(present, fileSystems), allJobs), jobs: allJobs },
       blockedRefills,
     );
     const nodes = map.nodes.filter((node) => !isRemovedWhole(node, lines));
@@ -128,11 +134,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       codes,
       repaired: blockedRefills.length > 0 ? 0 : parts.replicator.status().done,
     });
-    const reported = sharedFileSystemsOf(control.machines);
-    const shared =
-      reported.length > 0
-        ? reported
-        : sharedFileSystemsOf([{ fileSystems: await parts.fileSystems() }]);
+    const shared = sharedFileSystemsOf(fileSystems);
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
     const state = { view, devices: lines };

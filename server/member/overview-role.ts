@@ -34,7 +34,7 @@ export const overviewRole: MemberRole<RoleMember> = async (member) => {
   const { host, port } = movedAddressOf(peers.self, 'dashboard', context.settings.api);
   const dashboard = `${context.settings.api.tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
   member.addStatus(async () => {
-    const report = { name: peers.self.name, dashboard, fileSystems: await readFileSystems() };
+    const report = { name: peers.self.name, dashboard, ...(await readFileSystems()) };
     return { machines: [report] };
   });
 };
