@@ -124,6 +124,11 @@ export interface RingProgress {
   readonly waits_for: readonly string[];
   /** Those of `waits_for` that are full. Release 0.6 does not send it. */
   readonly full?: readonly string[];
+  /**
+   * The pass over all partitions that the change waits for: the one that moves the wave's
+   * fragments, or the one that deletes the old copies. Release 0.6 does not send it.
+   */
+  readonly pass?: 'fragments' | 'old-copies';
   readonly last_error: string | null;
 }
 

@@ -24,6 +24,7 @@ import {
   print,
   regionOption,
 } from './options.ts';
+import { passText } from './ring/ring-text.ts';
 import { renderTable } from './table.ts';
 
 export function nodeCommand(): Command {
@@ -156,7 +157,7 @@ async function waitUntilRemoved(folder: DataFolder, name: string): Promise<boole
       const status = await pollController(folder, 'ring-status');
       const { moved_bytes: done, planned_bytes } = status;
       const total = Math.max(done, planned_bytes);
-      line.show({ what: `Draining ${name}:`, done, total, unit: 'bytes' });
+      line.show({ what: `Draining ${name}${passText(status)}:`, done, total, unit: 'bytes' });
       return false;
     });
     return true;

@@ -88,7 +88,7 @@ test.each([true, false])(
 );
 
 /** The removal of the drained device d4, which has stopped in one of the waits of its last step. */
-async function removalWaitingFor(wait: 'device' | 'map' | 'nodes') {
+async function removalWaitingFor(wait: 'release' | 'device' | 'map' | 'nodes') {
   const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const pass = async (place: typeof wait) => {
     if (place !== wait) return;
@@ -111,7 +111,7 @@ async function removalWaitingFor(wait: 'device' | 'map' | 'nodes') {
   membership.publishTo([{ publish }]);
   const replicator: Partial<Replicator> = {
     status: () => ({ movedBytes: 0, movesWaitFor: [] }) as never,
-    releaseMoved: async () => undefined,
+    releaseMoved: () => pass('release'),
     holds: () => pass('device').then(() => false),
   };
   let file: ChangeFile | undefined;
@@ -150,6 +150,13 @@ test.each([
   const { change, outcome } = await removalWaitingFor('device');
   change[call]();
   expect(await outcome()).toEqual(expected);
+});
+
+test('the progress names the pass that deletes the old copies, while it runs', async () => {
+  const { change, outcome } = await removalWaitingFor('release');
+  expect(change.progress().pass).toBe('old-copies');
+  await outcome();
+  expect(change.progress().pass).toBeUndefined();
 });
 
 test.each(['undo', 'pause'] as const)('%s is refused while the last map is saved', async (call) => {

@@ -34,6 +34,7 @@ import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 import { removedDevices } from '../removed-devices.ts';
 import {
+  awaitedPass,
   base64,
   hasDroppedDevice,
   isActive,
@@ -251,11 +252,13 @@ export class RingChange {
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
     const change = this.latest();
-    const { moves, movesWaitFor } = replicator.status();
+    const { moves, movesWaitFor, fragments } = replicator.status();
     const { leaving, absent, full: fullEntries } = this.isRunning ? this.drain : noDrain;
     const stalled = this.isRunning && !membership.map.next ? this.full.awaited : [];
     const lackRoom = [...stalled, ...fullEntries.map(({ device }) => device)];
     const namesOf = (...ids: (readonly number[])[]) => [...new Set(ids.flat())].map(deviceName);
+    const isReleasing = this.release !== undefined || leaving.length > 0;
+    const pass = awaitedPass(membership.map, { moves, fragments, isReleasing });
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
       state,
@@ -269,6 +272,7 @@ export class RingChange {
       ended_at: change?.endedAt ?? null,
       waits_for: [...membership.waitsFor, ...namesOf(movesWaitFor, leaving, absent, lackRoom)],
       full: namesOf(this.refusing(), lackRoom),
+      ...(pass && { pass }),
       last_error: this.lastError ?? null,
     };
   }
@@ -479,12 +483,8 @@ export class RingChange {
   }
 
   private save(change: ChangeFile): void {
-    const movedBytes =
-      change.wavesDone === 0 &&
-      change.movedBytes === 0 &&
-      this.change?.startedAt !== change.startedAt
-        ? 0
-        : this.movedBytes();
+    const isNew = change.wavesDone === 0 && this.change?.startedAt !== change.startedAt;
+    const movedBytes = isNew && change.movedBytes === 0 ? 0 : this.movedBytes();
     this.countedBytes = this.parts.replicator.status().movedBytes;
     this.change = { ...change, movedBytes };
     this.parts.store.save(this.change);

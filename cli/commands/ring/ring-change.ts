@@ -23,7 +23,7 @@ import {
   regionOption,
   repeated,
 } from '../options.ts';
-import { renderRingPlan, renderRingProgress } from './ring-text.ts';
+import { passText, renderRingPlan, renderRingProgress } from './ring-text.ts';
 
 type ClassChoice = 'ssd' | 'hdd' | 'auto';
 
@@ -173,7 +173,7 @@ export async function waitForRingChange(
     const { moved_bytes: done, planned_bytes: planned, waits_for: awaited } = status;
     const waits = awaited.length === 0 ? '' : `, waiting for ${awaited.join(', ')}`;
     line.show({
-      what: `Moving data${waits}:`,
+      what: `Moving data${passText(status)}${waits}:`,
       done,
       total: Math.max(done, planned),
       unit: 'bytes',

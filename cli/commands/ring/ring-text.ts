@@ -70,6 +70,14 @@ function renderClass({
   return `${title}: ${used_before ? 'no longer' : 'not'} used as a class, so ${data} are on all disks`;
 }
 
+const passTexts = {
+  fragments: 'moving fragments',
+  'old-copies': 'deleting the old copies in a full repair pass',
+} as const;
+
+/** A clause to append, or nothing. */
+export const passText = ({ pass }: RingProgress): string => (pass ? `, ${passTexts[pass]}` : '');
+
 export function renderRingProgress(now: RingProgress): string {
   const moved = `${renderBytes(now.moved_bytes)} of ${renderBytes(now.planned_bytes)} moved`;
   const wave =
@@ -85,7 +93,7 @@ export function renderRingProgress(now: RingProgress): string {
       : `; no room on ${full.join(', ')}: free space there, or add a disk with \`pileus disk add\`${undo}`;
   const failed = now.last_error === null ? '' : `; ${now.last_error}`;
   if (now.state === 'none') return `ring    epoch ${now.epoch}, no change in progress`;
-  return `ring    epoch ${now.epoch}, change ${now.state}: ${now.wave} of ${now.waves} waves${wave}, ${moved}${waits}${remedy}${failed}`;
+  return `ring    epoch ${now.epoch}, change ${now.state}: ${now.wave} of ${now.waves} waves${wave}, ${moved}${passText(now)}${waits}${remedy}${failed}`;
 }
 
 const percent = (share: number): string => `${(share * 100).toFixed(2)} %`;

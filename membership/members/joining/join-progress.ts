@@ -64,7 +64,8 @@ export function followJoin(parts: ProgressParts): () => Promise<Progress | null>
     if (!isPlaced) return ring.isBlocked ? null : step('planning the ring');
     if (ring.state !== 'running') return null;
     const waits = ring.waits_for.length === 0 ? '' : `, waiting for ${ring.waits_for.join(', ')}`;
-    const what = `copying data, wave ${Math.min(ring.wave + 1, ring.waves)} of ${ring.waves}${waits}`;
+    const doing = ring.pass === 'old-copies' ? 'deleting the old copies' : 'copying data';
+    const what = `${doing}, wave ${Math.min(ring.wave + 1, ring.waves)} of ${ring.waves}${waits}`;
     const done = ring.moved_bytes;
     return { what, done, total: Math.max(done, ring.planned_bytes), unit: 'bytes' };
   };
