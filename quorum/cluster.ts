@@ -101,6 +101,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     log: parts.log.child({ room: 'cluster' }),
     metrics: parts.metrics,
   });
+  core.former.follow(parts.ring);
   const tables = new ReplicatedTables(core);
   const blobs = new ReplicatedBlobs(core);
   const places = new FragmentLocator(
@@ -129,6 +130,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     renew: (ref, held) => tables.renew(ref, held),
     follow: (ring, devices) => {
       const followed = core.follow(placementOf(ring), withoutRemovedVotes(ring, devices));
+      core.former.follow(ring);
       places.follow(parts.placeFragments ?? fragmentPlacementOfRing(ring));
       return followed;
     },

@@ -15,6 +15,7 @@ import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';
 import { Epochs } from './epochs.ts';
 import { FailureDomains } from './failure-domains.ts';
+import { FormerRings } from './former-rings.ts';
 import type { ReplicaSet } from './gather.ts';
 import type { HybridClock } from './hybrid-clock.ts';
 import type { KeyHasher } from './key-hash.ts';
@@ -47,6 +48,7 @@ const conflictBackoff = { firstMs: 1, maxMs: 64 };
 export class Core {
   /** It may be replaced at any await, so code that needs a consistent view reads it once. */
   placement: Placement;
+  readonly former = new FormerRings();
   readonly epochs = new Epochs();
   readonly hasher: KeyHasher;
   readonly versions: HybridClock;

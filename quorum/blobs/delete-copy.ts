@@ -3,6 +3,7 @@
  * repair would copy it back, and it would then keep its space until garbage collection.
  */
 import type { BlobKey } from '#wire';
+import type { Core } from '../core.ts';
 import type { Replica } from '../replica.ts';
 
 /** Fails only if the primary does. `onAbsent` is called unless the primary has deleted a copy. */
@@ -28,4 +29,16 @@ export async function deleteCopy(
 export function deleteFromHandoffs(handoffs: readonly Replica[], key: BlobKey): void {
   const remove = (handoff: Replica) => handoff.call('blob', 0, (device) => device.deleteBlob(key));
   void Promise.allSettled(handoffs.filter(({ isDown }) => !isDown).map(remove));
+}
+
+/** From those of a ring change's `former` primaries that are not among the present `owners`. */
+export function deleteFromFormer(
+  core: Core,
+  key: BlobKey,
+  { former, owners }: { readonly former: readonly number[]; readonly owners: readonly Replica[] },
+): void {
+  const left = former.filter((id) => !owners.some(({ device }) => device === id));
+  if (left.length === 0) return;
+  const holders = core.all.filter(({ device }) => left.includes(device));
+  deleteFromHandoffs(holders, key);
 }

@@ -15,7 +15,7 @@ import { BlobReader } from './blob-reader.ts';
 import { BlobRepair } from './blob-repair.ts';
 import { ReplicatedBlobWriter } from './blob-writer.ts';
 import { afterTwoReleases, ChunkReaders } from './chunk-readers.ts';
-import { deleteCopy, deleteFromHandoffs } from './delete-copy.ts';
+import { deleteCopy, deleteFromFormer, deleteFromHandoffs } from './delete-copy.ts';
 import { readStream } from './read-stream.ts';
 import { ReplicatedFencedBlobs } from './replicated-fenced-blobs.ts';
 
@@ -160,6 +160,8 @@ export class ReplicatedBlobs implements Blobs {
   /** True if the primaries that have answered all had it. */
   private async deleteAt(key: BlobKey): Promise<boolean> {
     const replicas = this.core.primariesOf(key.hash);
+    const former = this.core.former.replicaOwners(key.hash);
+    deleteFromFormer(this.core, key, { former, owners: replicas });
     const quorum = new Quorum<void>(replicas.length);
     let isSearched = false;
     const onAbsent = () => {

@@ -11,7 +11,7 @@ import { blobReadBytesMax } from '#wire';
 import { blobMissing, bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
 import { afterTwoReleases } from '../blobs/chunk-readers.ts';
-import { deleteCopy, deleteFromHandoffs } from '../blobs/delete-copy.ts';
+import { deleteCopy, deleteFromFormer, deleteFromHandoffs } from '../blobs/delete-copy.ts';
 import {
   deviceRunBytes,
   giveAllBack,
@@ -180,6 +180,8 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     await Promise.all(
       owners.map(async (owner, index) => {
         const fragment = fragmentKey(key, index);
+        const former = this.core.former.fragmentOwners(key.hash, { width: owners.length, index });
+        deleteFromFormer(this.core, fragment, { former, owners: [owner] });
         try {
           await deleteCopy(owner, fragment, () => deleteFromHandoffs(handoffs(), fragment));
         } catch (error) {

@@ -251,6 +251,25 @@ describe('a ring change', () => {
   });
 
   test.each([
+    ['replicas', {}],
+    ['fragments', { code: { k: 2, m: 1 } }],
+  ])('does not bring back %s that were deleted before their release', async (_, options) => {
+    const first = ringOf([100, 100, 100, 100, 0]);
+    const target = ringOf([100, 100, 100, 100, 100], 3, first);
+    const next = nextWave(first, target, { partitionsMax: 16 }) ?? target;
+    const world = new ReplicatorFixture({ devices: 5, ring: first });
+    const [cluster, replicator] = [world.cluster(), world.replicator()];
+    const put = () => cluster.blobs.put([Buffer.alloc(1000)], options);
+    const blobs = await Promise.all(Array.from({ length: 30 }, put));
+    await move(first, next, { cluster, replicator, world, during: () => replicator.rebuildOnce() });
+    expect(replicator.status().movedBytes).toBeGreaterThan(0);
+    for (const { id } of blobs) await cluster.blobs.delete(id);
+    await replicator.runOnce();
+    const left = await Promise.all(world.memories.map((one) => one.listBlobs({ limit: 100 })));
+    expect(left.flat()).toEqual([]);
+  });
+
+  test.each([
     [[100, 100], 1],
     [[100, 100, 100, 100], 3],
   ])('keeps a writer fenced when %j shrinks to %i replicas', async (weights, replicas) => {
