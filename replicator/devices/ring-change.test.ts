@@ -251,9 +251,11 @@ describe('a ring change', () => {
   });
 
   test.each([
-    ['replicas', {}],
-    ['fragments', { code: { k: 2, m: 1 } }],
-  ])('does not bring back %s that were deleted before their release', async (_, options) => {
+    ['replicas', 0, {}],
+    ['replicas', 3, {}],
+    ['fragments', 0, { code: { k: 2, m: 1 } }],
+    ['fragments', 3, { code: { k: 2, m: 1 } }],
+  ])('does not bring back %s deleted %i waves after their move', async (_, waves, options) => {
     const first = ringOf([100, 100, 100, 100, 0]);
     const target = ringOf([100, 100, 100, 100, 100], 3, first);
     const next = nextWave(first, target, { partitionsMax: 16 }) ?? target;
@@ -263,6 +265,10 @@ describe('a ring change', () => {
     const blobs = await Promise.all(Array.from({ length: 30 }, put));
     await move(first, next, { cluster, replicator, world, during: () => replicator.rebuildOnce() });
     expect(replicator.status().movedBytes).toBeGreaterThan(0);
+    // Each wave interrupts the pass that would release the old copies.
+    for (let wave = 0; wave < waves; wave++)
+      for (const ring of [new JointRing(next, next), next])
+        await cluster.follow(ring, world.devices);
     for (const { id } of blobs) await cluster.blobs.delete(id);
     await replicator.runOnce();
     const left = await Promise.all(world.memories.map((one) => one.listBlobs({ limit: 100 })));
