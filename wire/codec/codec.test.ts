@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
+import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { samples } from '../testing/samples.ts';
 import { Decoder } from './decoder.ts';
@@ -20,7 +21,7 @@ import {
   writeScan,
   writeScanPage,
 } from './messages.ts';
-import { acceptOutcome, readRowReply, writeRowReply } from './replies.ts';
+import { acceptOutcome, readFailed, readRowReply, writeFailed, writeRowReply } from './replies.ts';
 
 const batchType = protobuf
   .loadSync(join(import.meta.dirname, '../proto/device.proto'))
@@ -169,6 +170,14 @@ describe('codecs', () => {
         expect(frames.map(({ id }) => id)).toEqual(writes.map((_, index) => index + 1));
       }),
     );
+  });
+
+  it.each([{}, { isReclaiming: true }])('keep the facts %o of a full device', (facts) => {
+    const encoder = new Encoder();
+    const full = new Failure('busy', 'device-full', 'Full', { facts });
+    writeFrame(encoder, 1, 3, (to) => writeFailed(to, full));
+    const read = framesOf(encoder.finish()).map(({ content }) => readFailed(content).facts);
+    expect(read).toEqual([facts]);
   });
 
   it('throw only bad-message failures, for any input', () => {

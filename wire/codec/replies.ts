@@ -69,6 +69,7 @@ export function writeFailed(to: Encoder, error: unknown): void {
     to.string(1, error.kind);
     to.string(2, error.code);
     to.string(3, error.message.toWellFormed().slice(0, messageLengthMax));
+    to.bool(4, error.facts.isReclaiming === true);
   } else {
     to.string(1, 'bug');
     to.string(2, 'device-bug');
@@ -95,15 +96,17 @@ export function readFailed(from: Decoder): Failure {
   let kind: FailureKind = 'bug';
   let code = 'unknown';
   let message = '';
+  let isReclaiming = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) {
       const text = from.string();
       kind = kinds.find((known) => known === text) ?? 'bug';
     } else if (field === 2) code = from.string();
     else if (field === 3) message = from.string();
+    else if (field === 4) isReclaiming = from.bool();
     else from.skip();
   }
-  return new Failure(kind, code, message);
+  return new Failure(kind, code, message, isReclaiming ? { facts: { isReclaiming } } : {});
 }
 
 export function readReadRow(from: Decoder): { readonly key: RowKey; readonly body: boolean } {
