@@ -5,7 +5,7 @@ import { volumeIdOf } from '../volumes/contents/content-row.ts';
 import type { HeldVolume } from '../volumes/holder/held-volume.ts';
 import { readPatiently } from '../volumes/holder/patient-read.ts';
 import type { NbdWriter, WriterPolicy } from '../volumes/holder/router.ts';
-import { mayWriteBackLocally, type RouterParts } from '../volumes/holder/sole-router.ts';
+import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import { isBusyOrUnreachable } from '../volumes/open-volumes.ts';
 import { isMemberGuest, WriteBack } from './write-back.ts';
 
@@ -58,7 +58,7 @@ export class MemberWriters implements WriterPolicy {
     const { client, volume } = writer;
     if (client.host !== undefined) return !this.isWriteBack(writer);
     if (client.remote === true || client.via !== undefined) return true;
-    return volume.isReplicated && !(this.isSoleMember && mayWriteBackLocally(this.parts.context));
+    return volume.isReplicated && !(client.local && this.mayWriteBackLocally);
   }
 
   /** A client that may have lost writes gets errors instead. Such a guest prevents a takeover. */
@@ -82,6 +82,12 @@ export class MemberWriters implements WriterPolicy {
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
+  }
+
+  /** The socket's clients end with this machine, but outlive a gateway that loses its memory. */
+  private get mayWriteBackLocally(): boolean {
+    const { cluster, sharedSegments } = this.parts.context;
+    return this.isSoleMember && sharedSegments.survivesCrash && !cluster.hasSeveralMachines();
   }
 
   private isWriteBack(writer: NbdWriter): boolean {

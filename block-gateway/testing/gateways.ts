@@ -3,7 +3,6 @@ import {
   type BackgroundWork,
   createMetrics,
   Failure,
-  type KeptMemory,
   MemoryDisk,
   seededRandom,
   silentLogger,
@@ -61,17 +60,12 @@ export class Gateways {
     return copy;
   }
 
-  async start(
-    cluster = singleMachine,
-    keys = noKeyStore,
-    memory?: KeptMemory,
-  ): Promise<FreezingGateway> {
+  async start(cluster = singleMachine, keys = noKeyStore): Promise<FreezingGateway> {
     const { rows, contents, fences } = this.store;
     const view = Object.assign(new MemoryStore(), { rows, contents, fences });
     const volumes = await createVolumes({
       cluster,
       keys,
-      memory,
       tables: view.tables,
       blobs: view.blobs,
       gateway: `gateway-${++this.started}`,

@@ -324,6 +324,29 @@ describe('a volume in a worker', () => {
     router.close();
   });
 
+  it('gives write-through to a TCP client of a sole member, since it may be a tunnel', async () => {
+    const volumeRequest = { name: 'v', project: 'p', sizeBytes, durability: 'replicated' } as const;
+    const { id } = await gateway.volumes.create(volumeRequest);
+    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
+    router.writers.noteOthers(0);
+    const path = join(gateway.folder, 'tunnel.sock');
+    const front = createServer({ pauseOnConnect: true }, (socket) =>
+      gateway.nbd.accept(socket, { local: false }),
+    );
+    await systemNet.listen(front, { path });
+    const { exportName } = await gateway.volumes.attach({ volume: id });
+    const client = await gateway.connect(exportName, path);
+    await write(client, 0);
+    const volume = gateway.movable(id);
+    await volume.flush();
+    const { flushRounds: before } = await volume.stats();
+    await write(client, 1);
+    expect((await volume.stats()).flushRounds).toBe(before + 1);
+    client.socket.destroy();
+    front.close();
+    router.close();
+  });
+
   it('gives write-through on a sole member whose memory ends with its container', async () => {
     gateway.memory.outlivesProcess = false;
     const { client, volume } = await connected(1, { durability: 'replicated' });

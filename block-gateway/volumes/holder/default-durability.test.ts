@@ -1,6 +1,4 @@
 import { expect, test } from 'vitest';
-import { MemoryKept } from '#common/memory-kept';
-import { noKeyStore } from '../../engine/ciphers.ts';
 import type { NbdOrigin } from '../../nbd/exports.ts';
 import type { BlockGatewaySettings } from '../../settings.ts';
 import { smallSettings } from '../../testing/engine-fixture.ts';
@@ -15,10 +13,9 @@ async function start(request: Partial<CreateVolume>, settings: Partial<BlockGate
     hasSeveralMachines: () => cloud.machines > 1,
     hasThreeDisks: () => cloud.disks >= 3,
   };
-  const memory = new MemoryKept();
-  const { volumes } = await world.start(traits, noKeyStore, memory);
+  const { volumes } = await world.start(traits);
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...request });
-  return { world, cloud, memory, volumes, id };
+  return { world, cloud, volumes, id };
 }
 
 test.each(['machines', 'disks'] as const)(
@@ -67,7 +64,7 @@ test('a segment that is written and flushed steadily is uploaded after writeBack
 test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough'], boolean]>([
   [{ local: false, remote: true }, 'local', 'auto', true],
   [{ local: false, remote: true, host: 'far' }, 'local', 'auto', true],
-  [{ local: false }, 'replicated', 'auto', false],
+  [{ local: false }, 'replicated', 'auto', true],
   [{ local: false }, 'local', 'auto', false],
   [{ local: false, host: 'here' }, 'replicated', 'auto', false],
   [{ local: true }, 'replicated', 'auto', false],
@@ -87,26 +84,11 @@ test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough
   },
 );
 
-test('a local TCP client keeps write-back until the cloud has several machines', async () => {
+test('a local TCP client, which may be a tunnel, gets write-through with three disks', async () => {
   const { cloud, volumes, id } = await start({});
   cloud.disks = 3;
   const { exportName } = await volumes.attach({ volume: id });
   const options = { client: { local: false, tls: false }, contexts: [], cut: () => {} };
   const disk = await volumeExports(volumes, { isAt: async () => true }).attach(exportName, options);
-  expect(await volumes.get(id)).toMatchObject({ durability: 'replicated' });
-  expect(disk.isWriteThrough?.()).toBe(false);
-  cloud.machines = 2;
   expect(disk.isWriteThrough?.()).toBe(true);
 });
-
-test.each([{ outlivesProcess: false }, { isLost: true }])(
-  'a local TCP client of a replicated volume gets write-through with the shared memory %j',
-  async (state) => {
-    const { memory, volumes, id } = await start({ durability: 'replicated' });
-    Object.assign(memory, state);
-    const { exportName } = await volumes.attach({ volume: id });
-    const options = { client: { local: false, tls: false }, contexts: [], cut: () => {} };
-    const disk = await volumeExports(volumes).attach(exportName, options);
-    expect(disk.isWriteThrough?.()).toBe(true);
-  },
-);

@@ -29,7 +29,7 @@ export function soleRouter(
     writers: {
       isMember: false,
       admit: async () => {},
-      outlivesGateway: (writer) => mayOutlive(writer, context),
+      outlivesGateway: mayBeRemote,
       mayResend: () => false,
       readsNeedLease: () => false,
       mayReadNow: () => true,
@@ -56,15 +56,8 @@ export function soleRouter(
   };
 }
 
-function mayOutlive({ client, volume }: NbdWriter, context: EngineContext): boolean {
+/** Local TCP may be a tunnel. A `replicated` volume, meant to outlive the machine, assumes so. */
+function mayBeRemote({ client, volume }: NbdWriter): boolean {
   const isTcp = !client.local && client.host === undefined;
-  return client.remote === true || (isTcp && volume.isReplicated && !mayWriteBackLocally(context));
-}
-
-/**
- * For the local clients of a `replicated` volume. They outlive a gateway that crashes without its
- * shared memory, and may be tunnels, which matters once the volume can outlive this machine.
- */
-export function mayWriteBackLocally({ cluster, sharedSegments }: EngineContext): boolean {
-  return sharedSegments.survivesCrash && !cluster.hasSeveralMachines();
+  return client.remote === true || (isTcp && volume.isReplicated);
 }
