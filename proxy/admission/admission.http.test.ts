@@ -3,8 +3,6 @@
 import { createHmac, hash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { text } from 'node:stream/consumers';
-import { pack } from 'tar-stream';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -58,26 +56,6 @@ test('a bulk deletion counts a request for each key', async () => {
   const plain = { 'content-type': 'text/plain' };
   await send('POST', `${world.swift}/${account}?bulk-delete`, plain, names);
   expect(spent() - before).toBe(31 + 21);
-});
-
-test("Swift's bulk requests count once against each bucket that they are allowed to use", async () => {
-  const spent = () => ({ ...world.objects.quotas.tally(`rate ${account}/files`).admitted });
-  const before = spent();
-  const url = `${world.swift}/${account}`;
-  const names = 'files/absent\nother/absent\n'.repeat(20);
-  await send('POST', `${url}?bulk-delete`, { 'x-auth-token': 'token-red' }, names);
-  expect(spent()).toEqual(before);
-  await send('POST', `${url}?bulk-delete`, {}, names);
-  expect(spent().objects - before.objects).toBe(20);
-  await send('POST', `${url}/files?bulk-delete`, {}, 'files/absent');
-  expect(spent().objects - before.objects).toBe(22);
-  const { bytes } = spent();
-  const archive = pack();
-  for (const name of ['files/a', 'other/a']) archive.entry({ name }, 'x'.repeat(100_000));
-  archive.finalize();
-  const tar = await text(archive);
-  expect((await send('PUT', `${url}?extract-archive=tar`, {}, tar)).text).toContain('Created: 2');
-  expect(spent()).toMatchObject({ objects: before.objects + 23, bytes: bytes + 100_000 });
 });
 
 test('strangers spend the limits of a bucket only with permission', async () => {

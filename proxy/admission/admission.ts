@@ -9,7 +9,7 @@ import { Scheduler } from './scheduler.ts';
 
 export interface Admission {
   readonly clock: Clock;
-  readonly payers: Pick<Payers, 'find' | 'findLimits'>;
+  readonly payers: Pick<Payers, 'find'>;
   readonly contention: Contention;
   readonly scheduler: Scheduler;
   /** Bounds the running parts of all requests that fan out, also of a tenant that is alone. */

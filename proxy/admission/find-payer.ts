@@ -57,15 +57,6 @@ export class Payers {
     return isOwn ? this.payerOf(arrival, caller) : this.lookUp(arrival);
   }
 
-  /** The present limits of a bucket, with those of its project if `withProject`. */
-  async findLimits(account: string, bucket: string, withProject: boolean) {
-    if (!this.known.has(account)) await this.read(account);
-    return (): readonly RateLimit[] => {
-      const { project, buckets } = this.limitsOf(account);
-      return [withProject ? project : undefined, buckets.get(bucket)].filter((one) => !!one);
-    };
-  }
-
   private async lookUp(arrival: Arrival): Promise<Payer> {
     const { caller, account } = arrival;
     const isOwn = caller !== undefined && account === caller;

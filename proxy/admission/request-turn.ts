@@ -113,16 +113,6 @@ export class RequestTurn implements Turn, BodyPace {
     await this.step(cost);
   }
 
-  async spendIn(account: string, bucket: string, amount: Spending): Promise<void> {
-    const { payer, admission } = this;
-    const ofBucket = await admission.payers.findLimits(account, bucket, payer === nobody);
-    const unpaid = () => ofBucket().filter(({ key }) => !payer.limits().some((l) => l.key === key));
-    const limits = unpaid();
-    if (limits.length === 0) return;
-    this.pause();
-    await this.sleepUnder(limits, await admission.quotas.spend(limits, amount, null), unpaid);
-  }
-
   listed(entries: number): void {
     this.charge(entries * costs.entry);
   }
@@ -179,7 +169,8 @@ export class RequestTurn implements Turn, BodyPace {
     const [paid, owed] = this.mustPay() ? [total, nothing] : [nothing, total];
     this.owed = owed;
     const waitMs = await this.admission.quotas.spend(limits, paid, msMax);
-    await this.sleepUnder(limits, waitMs, () => this.payer.limits());
+    if (waitMs !== null && waitMs > 0)
+      await this.queued(this.sleepUnder(limits, waitMs), 'rate-limit');
     return waitMs !== null;
   }
 
@@ -188,19 +179,11 @@ export class RequestTurn implements Turn, BodyPace {
   }
 
   /** Ends early if the limits change, so that lifting a low one takes effect soon. */
-  private sleepUnder(
-    limits: readonly RateLimit[],
-    waitMs: number | null,
-    present: () => readonly RateLimit[],
-  ): Promise<void> | undefined {
-    if (waitMs === null || waitMs <= 0) return undefined;
-    const sleep = async () => {
-      for (let leftMs = waitMs; leftMs > 0; leftMs -= recheckMs) {
-        await this.admission.clock.sleep(Math.min(leftMs, recheckMs));
-        if (leftMs > recheckMs && !isDeepStrictEqual(limits, present())) return;
-      }
-    };
-    return this.queued(sleep(), 'rate-limit');
+  private async sleepUnder(limits: readonly RateLimit[], waitMs: number): Promise<void> {
+    for (let leftMs = waitMs; leftMs > 0; leftMs -= recheckMs) {
+      await this.admission.clock.sleep(Math.min(leftMs, recheckMs));
+      if (leftMs > recheckMs && !isDeepStrictEqual(limits, this.payer.limits())) return;
+    }
   }
 
   private step(cost: number): Promise<void> | undefined {

@@ -1,5 +1,4 @@
 /** What an operation calls to pay for its work. */
-import type { Spending } from '#objects';
 
 /** How a request body reports to its request's turn. */
 export interface BodyPace {
@@ -19,8 +18,6 @@ export interface Turn {
   part<T>(cost: number, work: () => Promise<T>): Promise<T>;
   /** Like `part`, for the next of parts that run one after the other. It may read the body. */
   next(cost: number): Promise<void>;
-  /** Pays the limits of a bucket that the URL may not name, once its use has been allowed. */
-  spendIn(account: string, bucket: string, amount: Spending): Promise<void>;
   /** Pays for the entries of a listing. */
   listed(entries: number): void;
   /** Makes each chunk of stored data wait for a turn. */
@@ -31,7 +28,6 @@ export interface Turn {
 export const freeTurn: Turn = {
   part: (_cost, work) => work(),
   next: async () => undefined,
-  spendIn: async () => undefined,
   listed: () => undefined,
   paced: (chunks) => chunks,
 };

@@ -95,12 +95,6 @@ export function isContainerRequest(request: SwiftRequest): request is ContainerR
 
 export const turnOf = ({ exchange }: SwiftRequest): Turn => exchange.turn ?? freeTurn;
 
-/** Counts a subrequest against its container's rate limit. A refused one must not use that up. */
-export async function countPart(request: SwiftRequest, path: SwiftPath, { status }: Reply) {
-  if (status >= 300 && status !== 404) return;
-  await turnOf(request).spendIn(path.account, path.container ?? '', { requests: 1, bytes: 0 });
-}
-
 /** The first value of a header as bytes; lists (only set-cookie in Node) do not occur. */
 export function headerOf(exchange: Exchange, name: string): string | undefined {
   exchange.checkHeader?.(name);

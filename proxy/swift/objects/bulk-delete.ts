@@ -8,7 +8,7 @@ import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { Query, SwiftPath } from '../swift-path.ts';
-import { countPart, type SwiftHandler, type SwiftRequest, turnOf } from '../swift-request.ts';
+import { type SwiftHandler, type SwiftRequest, turnOf } from '../swift-request.ts';
 import { decodePercent, encodePercent } from '../text.ts';
 import { textOfBody } from '../text-of-body.ts';
 import { renderReport, reportFormat } from './bulk-report.ts';
@@ -173,7 +173,6 @@ async function deleteOne(
   const reply = await turnOf(request).part(costs.write, () =>
     renderingFailures(() => next(subRequest(request, sub))),
   );
-  await countPart(request, sub.path, reply);
   if (isSuccess(reply)) tally.count(true);
   else if (reply.status === 404 || (reply.status === 412 && ifMatch !== undefined))
     tally.count(false);

@@ -9,13 +9,11 @@ import { extract, type Header as TarHeader } from 'tar-stream';
 import unbzip2 from 'unbzip2-stream';
 import { isFailure, messageOf } from '#common';
 import { costs } from '../../admission/costs.ts';
-import type { Turn } from '../../admission/turn.ts';
 import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import type { SwiftPath } from '../swift-path.ts';
 import {
-  countPart,
   type SwiftHandler,
   type SwiftRequest,
   type SwiftServices,
@@ -75,14 +73,6 @@ export async function extractArchive(
 
 async function* chunksOf(entry: AsyncIterable<unknown>): AsyncIterable<Buffer> {
   for await (const chunk of entry) if (Buffer.isBuffer(chunk)) yield chunk;
-}
-
-/** A file is read only once its upload is authorized. */
-async function* counted(turn: Turn, path: SwiftPath, file: AsyncIterable<Buffer>) {
-  for await (const chunk of turn.paced(file)) {
-    await turn.spendIn(path.account, path.container ?? '', { requests: 0, bytes: chunk.length });
-    yield chunk;
-  }
 }
 
 /** The headers common to all files, plus those from this file's extended attributes. */
@@ -177,10 +167,8 @@ class Extraction {
     const headers = fileHeaders(this.request, header);
     const turn = turnOf(this.request);
     await turn.next(costs.write);
-    const sub = { method: 'PUT', path, headers, body: counted(turn, path, body), length: size };
-    const reply = await renderingFailures(() => this.next(subRequest(this.request, sub)));
-    await countPart(this.request, path, reply);
-    return reply;
+    const sub = { method: 'PUT', path, headers, body: turn.paced(body), length: size };
+    return await renderingFailures(() => this.next(subRequest(this.request, sub)));
   }
 
   /** Creates the container if needed. Returns the error to report if that fails. */
