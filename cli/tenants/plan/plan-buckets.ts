@@ -63,7 +63,6 @@ function planBucket(plan: Plan, subject: Subject): void {
     isOpened &&
     present?.public !== 'list' &&
     Boolean(wanted.public ?? wanted.website) &&
-    wanted.policy !== null &&
     policy !== undefined;
   const settings: Settings = plan.compare(
     opensLate ? closedSettings : bucketSettings,
@@ -104,7 +103,7 @@ function planOpening(plan: Plan, { project, container, wanted, present }: Subjec
   const options = { website: changed.website, access: wanted.public };
   if (details.length > 0)
     plan.changes.push({
-      ...{ action: 'change', kind: 'bucket', name: container, details, asks, isLate: true },
+      ...{ action: 'change', kind: 'bucket', name: container, details, asks, stage: 'last' },
       make: (call) => call('bucket-set', { project, container, ...options }),
     });
 }
@@ -218,7 +217,7 @@ function planGrants(plan: Plan, { project, container, wanted, present }: Subject
       kind: 'grant',
       name: `of bucket ${container} to ${user}`,
       details: [[before, right].filter(Boolean).join(' -> ')],
-      isEarly: before === 'write' && right === 'read',
+      stage: right === null || before === 'write' ? 'withdrawal' : 'grant',
       make: (call) =>
         call('tenant-grant-set', { project, container, user, right: right ?? 'none' }),
     };

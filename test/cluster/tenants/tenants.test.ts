@@ -186,8 +186,8 @@ test("--prune removes keys and grants of the file's projects, and nothing else",
     expect.arrayContaining(['bucket goods', 'project web']),
   );
   expect(await titles(bare, true)).toEqual([
-    'remove role of owner in shop',
     'remove key owner-key of owner!',
+    'remove role of owner in shop',
     'remove key app-key of shop:app!',
     'remove grant of bucket goods to shop:app',
   ]);
@@ -338,13 +338,17 @@ test('a Deny is in force before the access that it limits is given', async () =>
   await apply(text);
 });
 
-test('a right is lowered before its policy changes, and removed before its policy is', async () => {
+test('access is withdrawn before its policy changes or is removed', async () => {
   const limited = (fields: string) => `projects: {shop: {buckets: {limited: {${fields}}}}}`;
   const policy = (sid: string) => onBucket('limited', `Sid: ${sid}, Effect: Deny, Principal: "*"`);
   await apply(limited(`public: list, grants: {web: write}, ${policy('One')}`));
   expect(await titles(limited(`public: read, grants: {web: read}, ${policy('Two')}`))).toEqual([
     expect.stringContaining('change bucket limited'),
     'change grant of bucket limited to web',
+    'change policy of bucket limited',
+  ]);
+  expect(await titles(limited(`grants: {web: none}, ${policy('Two')}`))).toEqual([
+    'remove grant of bucket limited to web',
     'change policy of bucket limited',
   ]);
   expect(await titles(limited('grants: {web: none}, policy: none'))).toEqual([
