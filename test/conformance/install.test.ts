@@ -164,3 +164,9 @@ test('a piped up ends while its bundle is being built', async () => {
   await sh('mkfifo gate; sh pileus up | cat; timeout 60 sh -c "echo late >gate"');
   await until(async () => expect(await sh('cat passed')).toBe('late\n'));
 });
+
+test('the kernel ends the build of the bundle first when memory runs out', async () => {
+  const { sh } = launcherWith('case $* in *join.ts*) cat /proc/self/oom_score_adj >score; esac');
+  await sh('sh pileus up');
+  await until(async () => expect(await sh('cat score')).toBe('1000\n'));
+});
