@@ -1,12 +1,10 @@
 /** Rows cannot overflow, so the controller runs `pileus ring apply` before they fill the SSDs. */
-import { Failure, sumOf } from '#common';
-import { devicesOfClass, usedClasses } from '#ring';
+import { Failure } from '#common';
+import { usedClasses } from '#ring';
+import { advice } from '../advice/advice.ts';
 import { trialGrowth, usesSsds } from '../ring/class-survey.ts';
 import { surveyDisks } from '../ring/hardware.ts';
 import { applyRing, type RingCallsParts } from './ring-calls.ts';
-
-/** Fuller hard disks have nothing to offer, and the change would give up their class too. */
-const freeShareMin = 0.05;
 
 /** Fails if the change is needed and cannot begin, so that `status` names the cause. */
 export async function relieveSsds(parts: RingCallsParts): Promise<void> {
@@ -17,10 +15,13 @@ export async function relieveSsds(parts: RingCallsParts): Promise<void> {
   const devices = ring.devices.flatMap((one) => (one?.weight ? one : []));
   const survey = trialGrowth(ring, disks)?.classes;
   const width = ring.rows.length;
-  if (usedClasses({ devices, width }, { old: ring, survey }).includes('ssd')) return;
-  const hard = devicesOfClass(devices, 'hdd').flatMap(({ id }) => disks.get(id) ?? []);
-  const freeBytes = sumOf(hard.map((one) => one.freeBytes));
-  if (freeBytes < freeShareMin * (freeBytes + sumOf(hard.map((one) => one.usedBytes)))) return;
+  const kept = usedClasses({ devices, width }, { old: ring, survey });
+  if (kept.includes('ssd')) return;
+  // Mixing all data is the operator's decision, because it may gain no space.
+  if (ring.classes?.includes('hdd') && !kept.includes('hdd')) {
+    const message = `The SSDs are nearly full, and the hard disks have no room for their data. Add disks, or to spread all data over both classes, ${advice('rebalance', {})}`;
+    throw new Failure('conflict', 'ring-too-small', message);
+  }
   // The waves would wait for such a device, and keep it from being replaced.
   const absent = devices.flatMap(({ id, device }) => (disks.has(id) ? [] : device));
   if (absent.length > 0) {

@@ -176,11 +176,16 @@ test.each([
   expect(await bytesOn(full)).toBeLessThan(full.length * 6.1 * mib);
 });
 
-/** Makes the devices report that this share of their 1,000 MiB is used. */
-function reportFilled({ world }: ChangingCluster, ids: readonly number[], share: number): void {
+/** Makes the devices report that this share of their size is used. */
+function reportFilled(
+  { world }: ChangingCluster,
+  ids: readonly number[],
+  share: number,
+  sizeMib = 1000,
+): void {
   for (const memory of ids.map((id) => world.memory(id))) {
     const status = memory.status.bind(memory);
-    const [usedBytes, freeBytes] = [share, 1 - share].map((one) => Math.round(one * 1000) * mib);
+    const [usedBytes, freeBytes] = [share, 1 - share].map((one) => Math.round(one * sizeMib) * mib);
     memory.status = async () => Object.assign(await status(), { usedBytes, freeBytes });
   }
 }
@@ -216,11 +221,16 @@ test('a full hard disk does not keep the rows on full SSDs', async () => {
   await scene.expectReadable();
 });
 
-test('a cluster that is full keeps its classes', async () => {
+test.each([
+  ['equal', 1],
+  ['unequal', 2],
+])('a full cluster with %s hard disks keeps its classes', async (_, factor) => {
   const { scene, ...cloud } = await start();
   await cloud.useClasses();
-  reportFilled(scene, [...ssds, ...hardDisks], 0.99);
-  await relieveSsds(scene.parts);
+  const [first = 0, ...others] = hardDisks;
+  reportFilled(scene, [...ssds, ...others], 0.99);
+  reportFilled(scene, [first], 0.99 / factor, 1000 * factor);
+  await expect(relieveSsds(scene.parts)).rejects.toThrow(withCode('ring-too-small', 'ring apply'));
   expect(scene.change.isRunning).toBe(false);
 });
 
