@@ -17,7 +17,7 @@ import { assert, Failure } from '../failure.ts';
 import { ifThere } from '../if-there.ts';
 import { systemNet } from '../net.ts';
 import { startDaemon, stopDaemon } from '../system/daemon.ts';
-import { attachmentOf, limitLoopDevice } from '../system/loop-devices.ts';
+import { attachmentOf, limitLoopDevice, needsDetaching } from '../system/loop-devices.ts';
 import { NbdFile } from '../system/nbd-file.ts';
 import { findProcess, signalProcess } from '../system/processes.ts';
 import { runTool, tryTool } from '../system/tools.ts';
@@ -173,13 +173,10 @@ export class ExportDevice {
   /** Undoes whatever part of `attach` has happened. Without `force`, a device in use stays. */
   async detach({ force = false } = {}): Promise<void> {
     if (!fs.existsSync(this.folder)) return;
-    const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
-    for (const device of this.loops) {
-      const { failure } = await tryTool(['losetup', '--detach', device], waiting);
-      // An earlier detachment takes effect when the device's last user ends, which may be now.
-      if (failure && !(await pollUntil(polling, () => !this.loops.includes(device)))) throw failure;
-    }
+    for (const device of this.loops)
+      if (needsDetaching(device)) await runTool(['losetup', '--detach', device], waiting);
     // A loop device outlasts its detachment while a mount uses it, as in a container.
+    const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
     if (!force && !(await pollUntil(polling, () => this.loops.length === 0))) {
       const { path, whyWaiting } = this;
       const message =

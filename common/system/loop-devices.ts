@@ -12,14 +12,25 @@ const detachedCodes = ['ENOENT', 'ENXIO', 'ENODEV'];
 /** The paths of the devices whose backing file `isWanted` accepts. It touches neither. */
 export function loopDevicesOn(isWanted: (backingFile: string) => boolean): string[] {
   return fs.readdirSync('/sys/block').flatMap((name) => {
-    try {
-      const file = fs.readFileSync(`/sys/block/${name}/loop/backing_file`, 'utf8').trimEnd();
-      return isWanted(file) ? [`/dev/${name}`] : [];
-    } catch (error) {
-      if (detachedCodes.includes(systemCodeOf(error) ?? '')) return [];
-      throw error;
-    }
+    const file = attributeOf(name, 'backing_file');
+    return file !== undefined && isWanted(file) ? [`/dev/${name}`] : [];
   });
+}
+
+/**
+ * A device that was detached while in use ends with its last user, at any moment. Detaching it
+ * again could fail, or hit the next device that gets its number.
+ */
+export const needsDetaching = (device: string): boolean =>
+  attributeOf(basename(device), 'autoclear') === '0';
+
+function attributeOf(name: string, attribute: string): string | undefined {
+  try {
+    return fs.readFileSync(`/sys/block/${name}/loop/${attribute}`, 'utf8').trimEnd();
+  } catch (error) {
+    if (detachedCodes.includes(systemCodeOf(error) ?? '')) return undefined;
+    throw error;
+  }
 }
 
 /** A number that no other attachment of any device has until the next boot. Needs Linux 5.15. */

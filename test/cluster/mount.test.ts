@@ -3,8 +3,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { createServer } from 'node:net';
 import { basename, join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { TcpRelay } from '#common/testing/tcp-relay';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../cli/storm/nbd-client.ts';
@@ -158,16 +159,30 @@ test('an unmounting that waits for the cloud says why', async () => {
   const { host, hostname, port } = new URL(nbd);
   const relay = await TcpRelay.start({ host: hostname, port: Number(port) });
   await mount(nbd.replace(host, relay.address), second);
+  // It keeps the device beyond the forced unmounting, whenever the kernel's writes fail.
+  const user = fs.openSync((await inside(['findmnt', '-no', 'SOURCE', at(second)])).trim(), 'r');
   // This process is the relay, and must not wait for the device.
   await inside(['touch', at(second, 'file')]);
+  // No other program may get the port.
+  const refusing = createServer((socket) => socket.destroy());
+  const relayPort = Number(relay.address.split(':')[1]);
   relay.close();
+  onTestFinished(() => void refusing.close());
+  await once(refusing.listen(relayPort, '127.0.0.1'), 'listening');
   const words = ['--mount', `--target=${namespace.pid}`, launcher, 'volume', 'unmount', at(second)];
   const command = spawn('nsenter', words);
   expect(String(await once(command.stdout, 'data'))).toContain('Waiting, because no gateway');
+  await until(() => !isMounted(second));
   command.kill();
   await once(command, 'exit');
   await expect(unmount(second)).rejects.toThrow('wait, because no gateway');
-  await unmount(second, '--force');
+  // The device now ends by itself, and its number may then be another's.
+  const losetup = (await inside(['sh', '-c', 'command -v losetup'])).trim();
+  fs.writeFileSync(at('losetup'), `#!/bin/sh\ntouch '${at('detached-again')}'`, { mode: 0o755 });
+  await inside(['mount', '--bind', at('losetup'), losetup]);
+  await unmount(second, '--force').finally(() => inside(['umount', losetup]));
+  fs.closeSync(user);
+  expect(fs.existsSync(at('detached-again'))).toBe(false);
   await until(() => expectNothingOf(second));
 });
 
