@@ -1,6 +1,6 @@
 /** Finds the devices and write logs that share a file system, also across members on one host. */
 
-import { ifThere, sumOf, unlessLate } from '#common';
+import { sumOf, systemCodeOf, unlessLate } from '#common';
 import { machineTime } from '#common/system/machine-time';
 import type { DeviceService } from '#wire';
 import type { DataFolder } from '../folder/data-folder.ts';
@@ -16,7 +16,8 @@ export type FileSystemReport = Pick<MachineReport, 'fileSystems' | 'writeLog'>;
 const statMsMax = 300;
 
 /**
- * Each device is examined once after it opens, so that a disk that hangs blocks at most one thread.
+ * Each device is examined once after it opens, and the write log by one call at a time, so that a
+ * disk that hangs blocks at most one thread for each.
  */
 export function watchFileSystems(
   folder: DataFolder,
@@ -35,13 +36,17 @@ export function watchFileSystems(
     known.set(device, fileSystem);
     return unlessLate(membership.clock, statMsMax, fileSystem);
   };
+  let measuring: Promise<MachineReport['writeLog']> | undefined;
   return async () => {
     const names = [...membership.local.keys()].map(deviceName);
     const systems = await Promise.all([...membership.local].map(identify));
     // A device number is unique within a kernel. Without a boot ID, no other member matches.
     const kernel = bootId || names[0];
     const fileSystems = names.map((name, at) => [name, `${kernel} ${systems[at] ?? name}`]);
-    const log = await measureWriteLog(folder);
+    measuring ??= measureWriteLog(folder).finally(() => {
+      measuring = undefined;
+    });
+    const log = await unlessLate(membership.clock, statMsMax, measuring);
     return {
       fileSystems: Object.fromEntries(fileSystems),
       ...(log && { writeLog: { ...log, fileSystem: `${kernel} ${log.fileSystem}` } }),
@@ -49,13 +54,19 @@ export function watchFileSystems(
   };
 }
 
-/** Undefined without a gateway. */
+/** Undefined without a gateway, or if its disk fails: `status` must work then too. */
 async function measureWriteLog({ files, path }: DataFolder): Promise<MachineReport['writeLog']> {
   const mount = await findMountOf(files, path('gateway'));
   if (mount === undefined) return undefined;
-  const names = files.readdirSync(path('gateway')).filter((name) => name.startsWith('log-'));
-  const sizes = names.map((name) => ifThere(() => files.statSync(path('gateway', name)).size) ?? 0);
-  return { fileSystem: fileSystemOf(mount), bytes: sumOf(sizes) };
+  let bytes = 0;
+  try {
+    for (const name of await files.promises.readdir(path('gateway')))
+      if (name.startsWith('log-')) bytes += (await files.promises.stat(path('gateway', name))).size;
+  } catch (error) {
+    if (systemCodeOf(error) === undefined) throw error;
+    return undefined;
+  }
+  return { fileSystem: fileSystemOf(mount), bytes };
 }
 
 /** A write log counts as overhead of the first working device on its file system, if any. */
