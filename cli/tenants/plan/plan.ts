@@ -9,7 +9,8 @@ import type { Cloud } from '../read-cloud.ts';
 /**
  * In the order in which they are made: a grant needs its user, and a policy its principals. Buckets
  * precede users, because a change of a bucket reads the IAM users of its project. Access is
- * withdrawn before the policies change, and given afterwards, so it never lacks its `Deny`.
+ * withdrawn before the policies change, and given afterwards, so it never lacks its `Deny`. A
+ * policy is removed after the others are stored, since one of them may take over its `Deny`.
  */
 const stages = [
   'project',
@@ -18,6 +19,7 @@ const stages = [
   'role',
   'withdrawal',
   'policy',
+  'policy-removal',
   'key',
   'grant',
   'volume',
@@ -27,7 +29,7 @@ type Stage = (typeof stages)[number];
 
 export interface Change {
   readonly action: 'create' | 'change' | 'remove';
-  readonly kind: Exclude<Stage, 'withdrawal' | 'last'>;
+  readonly kind: Exclude<Stage, 'withdrawal' | 'policy-removal' | 'last'>;
   readonly name: string;
   readonly details?: readonly string[];
   /** The consequences for which it must be confirmed. */
@@ -38,7 +40,8 @@ export interface Change {
   readonly make: (call: Call) => Promise<unknown>;
 }
 
-export const rankOf = ({ kind, stage = kind }: Change): number => stages.indexOf(stage);
+export const rankOf = ({ action, kind, stage = kind }: Change): number =>
+  stages.indexOf(kind === 'policy' && action === 'remove' ? 'policy-removal' : stage);
 
 export interface Difference<F extends Fields> {
   readonly changed: Values<F>;

@@ -357,6 +357,17 @@ test('access is withdrawn before its policy changes or is removed', async () => 
   ]);
 });
 
+test('a policy is removed after its successor is stored', async () => {
+  const deny = '{Version: "2012-10-17", Statement: [{Effect: Deny, Action: "*", Resource: "*"}]}';
+  const held = (policies: string) =>
+    `projects: {shop: {iamUsers: {held: {policies: {${policies}}}}}}`;
+  await apply(held(`old: ${deny}`));
+  expect(await titles(held(`old: none, new: ${deny}`))).toEqual([
+    'create policy new of shop:held',
+    'remove policy old of shop:held',
+  ]);
+});
+
 test('a user that is created again gets what the policy gives its name, in one run', async () => {
   const principal = `Principal: {AWS: "arn:aws:iam::\${project:shop}:user/again"}`;
   const text = `projects: {shop: {iamUsers: {again: {keys: {again-key: {secretEnv: ONE}}}}, buckets: {bound: {${onBucket('bound', `Effect: Allow, ${principal}`)}}}}}`;
