@@ -12,6 +12,8 @@ export interface Mount {
   readonly device: string;
   readonly isRaw: boolean;
   readonly isReadOnly: boolean;
+  /** The other flags of this mount, such as `noexec`. */
+  readonly flags: readonly string[];
 }
 
 const unescaped = (text: string) =>
@@ -25,7 +27,8 @@ export function parseMounts(mountinfo: string): Mount[] {
     if (path === undefined) return [];
     const isRaw = /^(dev)?tmpfs$/.test(type ?? '') && /^\/loop\d+$/.test(root);
     const device = isRaw ? `/dev${root}` : source;
-    return { path: unescaped(path), device, isRaw, isReadOnly: options.startsWith('ro') };
+    const [access, ...flags] = options.split(',');
+    return { path: unescaped(path), device, isRaw, isReadOnly: access === 'ro', flags };
   });
 }
 

@@ -30,9 +30,11 @@ export async function bindTarget(staged: Staged, target: Target): Promise<void> 
   if (present === undefined) {
     fs.mkdirSync(isRaw ? dirname(path) : path, { recursive: true, mode: 0o750 });
     if (isRaw) fs.writeFileSync(path, '', { mode: 0o600 });
-    await runTool(['mount', '--bind', isRaw ? device : staged.path, path], waiting);
+    // `ro` replaces the flags of the staged file system, and a remount would not reach the host.
+    const options = ['bind', ...(isReadOnly ? ['ro', ...(mountAt(staged.path)?.flags ?? [])] : [])];
+    await runTool(['mount', '-o', options.join(), isRaw ? device : staged.path, path], waiting);
   }
-  // Unlike `bind,ro`, a remount keeps the other flags, such as `noexec`.
+  // Older versions of `mount` take two steps, and may have been killed in between.
   if (isReadOnly && !mountAt(path)?.isReadOnly)
     await runTool(['mount', '-o', 'remount,bind,ro', path], waiting);
 }
