@@ -4,7 +4,7 @@
  * 1. Read the file, and name its mistakes.
  * 2. Read the cloud, compare, and name what the cloud could not do.
  * 3. Show the changes, and have those confirmed that need it.
- * 4. Make them, in the order of `stages`.
+ * 4. Make them, in the order of `stages`. Removals come last, so that a successor exists first.
  */
 import { Failure, isFailure } from '#common/failure';
 import { parseCode } from '../commands/buckets/erasure.ts';

@@ -63,6 +63,7 @@ function planBucket(plan: Plan, subject: Subject): void {
     isOpened &&
     present?.public !== 'list' &&
     Boolean(wanted.public ?? wanted.website) &&
+    wanted.policy !== null &&
     policy !== undefined;
   const settings: Settings = plan.compare(
     opensLate ? closedSettings : bucketSettings,
@@ -103,7 +104,7 @@ function planOpening(plan: Plan, { project, container, wanted, present }: Subjec
   const options = { website: changed.website, access: wanted.public };
   if (details.length > 0)
     plan.changes.push({
-      ...{ action: 'change', kind: 'bucket', name: container, details, asks, stage: 'last' },
+      ...{ action: 'change', kind: 'bucket', name: container, details, asks, isLate: true },
       make: (call) => call('bucket-set', { project, container, ...options }),
     });
 }
@@ -217,7 +218,7 @@ function planGrants(plan: Plan, { project, container, wanted, present }: Subject
       kind: 'grant',
       name: `of bucket ${container} to ${user}`,
       details: [[before, right].filter(Boolean).join(' -> ')],
-      stage: right === null || before === 'write' ? 'withdrawal' : 'grant',
+      isEarly: before === 'write' && right === 'read',
       make: (call) =>
         call('tenant-grant-set', { project, container, user, right: right ?? 'none' }),
     };

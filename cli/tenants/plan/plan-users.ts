@@ -19,8 +19,6 @@ interface Subject {
   readonly reference: string;
   readonly wanted: User | undefined;
   readonly present: User | undefined;
-  /** A policy of the file names it. That needs it to be enabled and to have a role. */
-  readonly isPrincipal: boolean;
 }
 
 type Users = ReadonlyMap<string, User> | undefined;
@@ -35,19 +33,19 @@ export function planUsers(plan: Plan, caller: string | undefined): void {
       `${cloud.administrator} is the cloud's own administrator, which the file cannot change. Choose another name`,
     );
   refuseLockout(plan, caller);
-  const principals = usersInPolicies(plan);
   const subjects = [
     ...subjectsOf(undefined, users, cloud.users),
     ...[...new Set([...(projects?.keys() ?? []), ...cloud.projects.keys()])].flatMap((name) =>
       subjectsOf(name, projects?.get(name)?.iamUsers, cloud.projects.get(name)?.iamUsers),
     ),
-  ].map((one) => ({ ...one, isPrincipal: one.iam === undefined && principals.has(one.name) }));
+  ];
   refuseSharedKeys(plan, subjects);
   refuseOtherCase(plan, subjects);
+  const principals = usersInPolicies(plan);
   for (const subject of subjects) {
     const { wanted, iam, reference } = subject;
     if (wanted !== undefined) {
-      planUser(plan, subject, wanted);
+      planUser(plan, subject, wanted, iam === undefined && principals.has(reference));
       planRoles(plan, subject, wanted);
       for (const [accessKey, key] of wanted.keys ?? []) planKey(plan, subject, accessKey, key);
       planPolicies(plan, subject, wanted);
@@ -67,7 +65,7 @@ function refuseLockout(plan: Plan, caller: string | undefined): void {
       plan.refuse(wanted?.roles, project, cause);
 }
 
-const subjectsOf = (iam: string | undefined, wanted: Users, present: Users) =>
+const subjectsOf = (iam: string | undefined, wanted: Users, present: Users): Subject[] =>
   [...new Set([...(wanted?.keys() ?? []), ...(present?.keys() ?? [])])].map((name) => ({
     ...{ name, iam, reference: iam === undefined ? name : `${iam}:${name}` },
     ...{ wanted: wanted?.get(name), present: present?.get(name) },
@@ -111,12 +109,17 @@ function usersInPolicies({ file }: Plan): Set<string> {
   return new Set(JSON.stringify(buckets.map(({ policy }) => policy)).match(/(?<=:user\/)[^"]+/g));
 }
 
-function planUser(plan: Plan, subject: Subject, user: User): void {
-  const { name, iam, reference, present, isPrincipal } = subject;
+/** A policy cannot name a disabled user, so one that `isPrincipal` is disabled afterwards. */
+function planUser(
+  plan: Plan,
+  { name, iam, reference, present }: Subject,
+  user: User,
+  isPrincipal: boolean,
+): void {
   const isLate = isPrincipal && user.enabled === false;
   if (isLate && present?.enabled !== false)
     plan.changes.push({
-      ...{ action: 'change', kind: 'user', name, details: ['enabled: false'], stage: 'last' },
+      ...{ action: 'change', kind: 'user', name, details: ['enabled: false'], isLate },
       make: (call) => call('user-disable', { name }),
     });
   const wanted = isLate ? { enabled: undefined } : user;
@@ -146,7 +149,7 @@ const rolesOf = (wanted: User | undefined, present: User | undefined): string[] 
   );
 
 const roleChange = (
-  { name, present, isPrincipal }: Subject,
+  { name, present }: Subject,
   project: string,
   role: TenantRole | null,
 ): Change => {
@@ -154,7 +157,6 @@ const roleChange = (
   return {
     action: role === null ? 'remove' : before ? 'change' : 'create',
     kind: 'role',
-    ...(role === null && { stage: isPrincipal ? 'last' : 'withdrawal' }),
     name: `of ${name} in ${project}`,
     details: [[before, role].filter(Boolean).join(' -> ')],
     asks: [before, role].includes('admin')
@@ -261,7 +263,7 @@ function planOmitted(plan: Plan, subject: Subject): void {
   for (const [key, { project }] of present?.keys ?? [])
     if (isNamed(project) && !wanted?.keys?.has(key))
       plan.prune({
-        ...{ action: 'remove', kind: 'key', name: `${key} of ${reference}`, stage: 'withdrawal' },
+        ...{ action: 'remove', kind: 'key', name: `${key} of ${reference}` },
         asks: ['its secret is lost, and its clients are refused'],
         make: (call) => call('user-key-delete', { name: reference, key }),
       });

@@ -8,40 +8,32 @@ import type { Cloud } from '../read-cloud.ts';
 
 /**
  * In the order in which they are made: a grant needs its user, and a policy its principals. Buckets
- * precede users, because a change of a bucket reads the IAM users of its project. Access is
- * withdrawn before the policies change, and given afterwards, so it never lacks its `Deny`. A
- * policy is removed after the others are stored, since one of them may take over its `Deny`.
+ * precede users, because a change of a bucket reads the IAM users of its project. Policies precede
+ * keys and grants, so that a run that stops has given no access without its `Deny`.
  */
-const stages = [
-  'project',
-  'bucket',
-  'user',
-  'role',
-  'withdrawal',
-  'policy',
-  'policy-removal',
-  'key',
-  'grant',
-  'volume',
-  'last',
-] as const;
-type Stage = (typeof stages)[number];
+const stages = ['project', 'bucket', 'user', 'role', 'policy', 'key', 'grant', 'volume'] as const;
 
 export interface Change {
   readonly action: 'create' | 'change' | 'remove';
-  readonly kind: Exclude<Stage, 'withdrawal' | 'policy-removal' | 'last'>;
+  readonly kind: (typeof stages)[number];
   readonly name: string;
   readonly details?: readonly string[];
   /** The consequences for which it must be confirmed. */
   readonly asks?: readonly string[];
   readonly warning?: string | undefined;
-  /** By default, that of its kind. */
-  readonly stage?: Stage;
+  /** It is made with the removals, after the other changes. */
+  readonly isLate?: boolean;
+  /** It lowers a right, and precedes the policies, which may lose a `Deny`. */
+  readonly isEarly?: boolean;
   readonly make: (call: Call) => Promise<unknown>;
 }
 
-export const rankOf = ({ action, kind, stage = kind }: Change): number =>
-  stages.indexOf(kind === 'policy' && action === 'remove' ? 'policy-removal' : stage);
+/** A policy is removed last, because its `Deny` may limit what is removed with it. */
+export function rankOf({ action, kind, isLate, isEarly }: Change): number {
+  if (action === 'remove' && kind === 'policy') return 2 * stages.length;
+  if (isEarly) return stages.indexOf('policy') - 1;
+  return stages.indexOf(kind) + (action === 'remove' || isLate ? stages.length : 0);
+}
 
 export interface Difference<F extends Fields> {
   readonly changed: Values<F>;

@@ -186,8 +186,8 @@ test("--prune removes keys and grants of the file's projects, and nothing else",
     expect.arrayContaining(['bucket goods', 'project web']),
   );
   expect(await titles(bare, true)).toEqual([
-    'remove key owner-key of owner!',
     'remove role of owner in shop',
+    'remove key owner-key of owner!',
     'remove key app-key of shop:app!',
     'remove grant of bucket goods to shop:app',
   ]);
@@ -338,7 +338,7 @@ test('a Deny is in force before the access that it limits is given', async () =>
   await apply(text);
 });
 
-test('access is withdrawn before its policy changes or is removed', async () => {
+test('a right is lowered before its policy changes, and removed before its policy is', async () => {
   const limited = (fields: string) => `projects: {shop: {buckets: {limited: {${fields}}}}}`;
   const policy = (sid: string) => onBucket('limited', `Sid: ${sid}, Effect: Deny, Principal: "*"`);
   await apply(limited(`public: list, grants: {web: write}, ${policy('One')}`));
@@ -347,17 +347,13 @@ test('access is withdrawn before its policy changes or is removed', async () => 
     'change grant of bucket limited to web',
     'change policy of bucket limited',
   ]);
-  expect(await titles(limited(`grants: {web: none}, ${policy('Two')}`))).toEqual([
-    'remove grant of bucket limited to web',
-    'change policy of bucket limited',
-  ]);
   expect(await titles(limited('grants: {web: none}, policy: none'))).toEqual([
     'remove grant of bucket limited to web',
     'remove policy of bucket limited',
   ]);
 });
 
-test('a policy is removed after its successor is stored', async () => {
+test('a policy or a key is removed after its successor is stored', async () => {
   const deny = '{Version: "2012-10-17", Statement: [{Effect: Deny, Action: "*", Resource: "*"}]}';
   const held = (policies: string) =>
     `projects: {shop: {iamUsers: {held: {policies: {${policies}}}}}}`;
@@ -365,6 +361,12 @@ test('a policy is removed after its successor is stored', async () => {
   expect(await titles(held(`old: none, new: ${deny}`))).toEqual([
     'create policy new of shop:held',
     'remove policy old of shop:held',
+  ]);
+  const keyed = (key: string) => `users: {keyed: {roles: {shop: member}, keys: {${key}: {}}}}`;
+  await apply(keyed('former-key'));
+  expect(await titles(keyed('later-key'), true)).toEqual([
+    'create key later-key of keyed',
+    'remove key former-key of keyed!',
   ]);
 });
 
