@@ -63,6 +63,15 @@ test('a clone fetches a release, and keeps its commit when that is unsafe or bro
   );
 });
 
+test('a clone that cannot return to its commit still says why the release failed', async () => {
+  publish('0.4.0');
+  sh('git clone origin stuck');
+  publish('0.5.0', 'cd "$(dirname "$0")"; echo >>package.json; echo no registry >&2; false');
+  const clone = new Installation(join(folder, 'stuck/pileus'));
+  const installing = clone.install({ kind: 'git', id: await clone.resolve('v0.5.0') }, paths);
+  await expect(installing).rejects.toThrow(withCode('cannot-upgrade', 'no registry. Then `git'));
+});
+
 test('an npm package is replaced in its own prefix', async () => {
   vi.stubEnv('npm_config_offline', 'true');
   vi.stubEnv('npm_config_cache', join(folder, 'cache'));

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, tryParseJson } from '#common';
+import { Failure, messageOf, tryParseJson } from '#common';
 import { tryTool } from '#common/system/tools';
 import type { Release } from '../../call-types.ts';
 
@@ -130,7 +130,10 @@ export class Installation {
     try {
       await this.test(data);
     } catch (error) {
-      await this.git(...(isForward ? ['reset', '--keep', former] : ['checkout', '-']));
+      const back = isForward ? ['reset', '--keep', former] : ['checkout', '-'];
+      await this.git(...back).catch((cause: unknown) => {
+        throw cannotUpgrade(`${messageOf(error)}. Then ${messageOf(cause)}`);
+      });
       throw error;
     }
   }
