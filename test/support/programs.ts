@@ -6,7 +6,7 @@ import { cache, installOnce } from '#common/testing/program-cache';
 import { run, runOk } from './cloud.ts';
 
 /** `run` drops these, and installers need them. */
-const proxyVariables = Object.fromEntries(
+export const proxyVariables = Object.fromEntries(
   Object.entries(process.env).flatMap(([name, value = '']) =>
     /_proxy$/i.test(name) ? [[name, value]] : [],
   ),

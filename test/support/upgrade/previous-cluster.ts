@@ -8,6 +8,7 @@ import { say, untilHealthy } from '../../machines/failover/cluster-state.ts';
 import { root, runOk } from '../cloud.ts';
 import type { TestMachine } from '../machines/test-machine.ts';
 import { TestMachines } from '../machines/test-machines.ts';
+import { proxyVariables } from '../programs.ts';
 import { CheckedLoad } from './checked-load.ts';
 
 export const patience = { timeoutMs: 800_000 };
@@ -24,9 +25,13 @@ const makeClone = `git clone -q --shared --no-checkout origin "$NAME"; cd "$NAME
   git sparse-checkout set --no-cone '/*' '!/test' '!/docs'; git reset -q --hard ${previousRelease}
   git update-ref refs/remotes/origin/main HEAD
   ln -s "$ROOT/node_modules" .
-  printf '#!/bin/sh\\ntouch -r %s package-lock.json\\n' "$ROOT/package-lock.json" >.git/hooks/post-merge
+  printf '#!/bin/sh\\ntouch -r %s package-lock.json; git status >/dev/null\\n' "$ROOT/package-lock.json" >.git/hooks/post-merge
   chmod +x .git/hooks/post-merge; .git/hooks/post-merge
-  PILEUS_JOIN=now ./pileus --version`;
+  PILEUS_JOIN=now ./pileus --version
+  mkdir -p .runtime; echo offline=true >.runtime/.npmrc`;
+
+/** The machines reach no registry, so the upgrade installs its Node.js from npm's cache. */
+const cacheNode = `npm cache add "node-linux-${process.arch}@$(cat "$ROOT/.node-version")"`;
 
 export function shell(machines: TestMachines, script: string, env = {}): Promise<string> {
   const options = { ...patience, cwd: machines.folder, env: { ROOT: root, ...env } };
@@ -39,6 +44,7 @@ export async function installClones(
   clones = ['m1', 'm2', 'm3'],
 ): Promise<void> {
   await shell(machines, makeOrigin);
+  await shell(machines, cacheNode, proxyVariables);
   for (const name of new Set(clones)) await shell(machines, makeClone, { NAME: `${name}-clone` });
   for (const [at, machine] of machines.all.entries())
     machine.program = join(machines.folder, `${clones[at]}-clone`, 'pileus');
