@@ -65,6 +65,7 @@ const release = [
     'scale-reads',
     'server-storm',
     'side-by-side-bench',
+    'system-disks',
     'two-api-nodes',
     'volume-storm',
     'volume-workers',

@@ -1,5 +1,5 @@
 /** Members lose their data folders, and come back from their disks. The tests run in order. */
-// @slow
+// @covers membership/disks membership/record membership/members/joining server/start
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
