@@ -132,7 +132,8 @@ export class Installation {
     } catch (error) {
       const back = isForward ? ['reset', '--keep', former] : ['checkout', '-'];
       await this.git(...back).catch((cause: unknown) => {
-        throw cannotUpgrade(`${messageOf(error)}. Then ${messageOf(cause)}`);
+        const remedy = `Return the clone to commit ${former} before this member restarts`;
+        throw cannotUpgrade(`${messageOf(error)}. Then ${messageOf(cause)}. ${remedy}`);
       });
       throw error;
     }
