@@ -5,7 +5,6 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { withRates } from '#objects';
 import { askIam, createIamUser, signerOf } from '../s3/testing/iam-client.ts';
 import {
   blueKey,
@@ -86,14 +85,13 @@ test('a search for deletions finds those of versions in a bulk request', async (
 
 test('a bulk deletion whose client has left is logged with all its objects', async () => {
   onTestFinished(() => void vi.restoreAllMocks());
-  const { accounts, quotas } = world.objects;
-  await accounts.update('AUTH_blue', ({ system }) => ({
-    system: withRates(system, { requests: 1e6 }, 'held'),
-  }));
-  await accounts.peek('AUTH_blue');
+  const { objects } = world.objects;
   await bySwift('/held', { method: 'PUT', headers: token });
-  const [held, left] = [Promise.withResolvers<number>(), Promise.withResolvers<void>()];
-  vi.spyOn(quotas, 'spend').mockReturnValue(held.promise);
+  const [held, left] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const remove = objects.delete.bind(objects);
+  vi.spyOn(objects, 'delete').mockImplementation((...given) =>
+    held.promise.then(() => remove(...given)),
+  );
   vi.spyOn(silentLogger, 'info').mockImplementation(() => left.resolve());
   // Heartbeats are due at once.
   const after = systemClock.after.bind(systemClock);
@@ -107,7 +105,7 @@ test('a bulk deletion whose client has left is logged with all its objects', asy
   response.destroy();
   await left.promise;
   await find();
-  held.resolve(0);
+  held.resolve();
   const record = await recordOf(response.headers['x-trans-id']);
   expect([record.is_aborted, record.others?.length]).toEqual([true, 40]);
 });
