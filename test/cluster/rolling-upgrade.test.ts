@@ -24,9 +24,15 @@ test('no request fails, and an upgrade that stops continues with the command tha
     installClones(all, ['m1', 'm1', 'm3']),
   );
   const [m1, m2] = [machines.get('m1'), machines.get('m2')];
-  await load.storeMarked();
-  const marks = await findMarks(machines.all);
-  expect(marks.size).toBeGreaterThan(300);
+  // While devices are slow or just connecting, a coded object is replicated, and recoded later.
+  let attempts = 0;
+  const { series, marks } = await until(async () => {
+    const series = `fragment-mark-${attempts++}`;
+    const count = await load.storeMarked(series);
+    const marks = await findMarks(machines.all, series);
+    expect(marks.size, 'each mark is on one device').toBe(count);
+    return { series, marks };
+  });
   const lock = join(machines.folder, 'm3-clone/.git/index.lock');
   fs.writeFileSync(lock, '');
   const stopped = await m1.pileus(printedCommand('A git clone'), patience).catch(String);
@@ -43,6 +49,6 @@ test('no request fails, and an upgrade that stops continues with the command tha
   expect(await m1.pileus(remedy, patience)).toContain('upgrade is complete');
   expect(pidOfUpgraded()).toBe(pid);
   await expectUpgraded(machines, load);
-  expect(await findMarks(machines.all), 'no fragment has moved').toEqual(marks);
+  expect(await findMarks(machines.all, series), 'no fragment has moved').toEqual(marks);
   await until(() => loadMap(dataFolder(m1.data))?.releaseMin === '0.7.0');
 });

@@ -19,13 +19,16 @@ const bodyOf = (n: number) => Buffer.alloc(n % 2 === 0 ? 200_000 : 3_000, `${n} 
 const blockOf = (n: number) => `-P ${1 + (n % 255)} ${4096 * n} 4k`;
 
 /** Which device has which mark. Data fragments hold an object's bytes as they are. */
-export async function findMarks(machines: readonly TestMachine[]): Promise<Set<string>> {
+export async function findMarks(
+  machines: readonly TestMachine[],
+  series: string,
+): Promise<Set<string>> {
   const found = await Promise.all(
     machines.map((one) =>
-      one.sh(`cd ${one.data}/devices; grep -RaoE 'fragment-mark-[0-9-]+\\.' *`),
+      one.sh(`cd ${one.data}/devices; grep -RaoE '${series}-[0-9-]+\\.' * || test $? = 1`),
     ),
   );
-  const lines = found.flatMap((text) => text.trim().split('\n'));
+  const lines = found.flatMap((text) => text.split('\n').filter(Boolean));
   return new Set(lines.map((line) => line.replace(/\/.*:/, ' ')));
 }
 
@@ -88,13 +91,14 @@ export class CheckedLoad {
     return new CheckedLoad(s3, new URL(JSON.parse(await machine.pileus(create)).nbd));
   }
 
-  /** Stores coded objects in which every 10 kB begin with a text that `findMarks` looks for. */
-  async storeMarked(): Promise<void> {
+  /** Stores coded objects with a mark for `findMarks` in every 10 kB, and returns their number. */
+  async storeMarked(series: string): Promise<number> {
     for (let n = 0; n < 16; n++) {
       const Body = Buffer.alloc(200_000);
-      for (let at = 0; at < Body.length; at += 10_000) Body.write(`fragment-mark-${n}-${at}.`, at);
-      await this.s3.putObject({ Bucket: 'coded', Key: `marked-${n}`, Body });
+      for (let at = 0; at < Body.length; at += 10_000) Body.write(`${series}-${n}-${at}.`, at);
+      await this.s3.putObject({ Bucket: 'coded', Key: `${series}-${n}`, Body });
     }
+    return 16 * 20;
   }
 
   /** Returns when each client has written. */
