@@ -15,7 +15,6 @@ export const longest = [
   'test/end-to-end/two-regions.test.ts',
   'test/conformance/recipes.test.ts',
   'test/conformance/dashboard.test.ts',
-  'test/cluster/rolling-upgrade.test.ts',
   'test/conformance/openstack-server.test.ts',
   'test/integration/controller-failover.test.ts',
   'test/conformance/openstack-volume.test.ts',

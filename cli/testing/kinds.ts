@@ -43,11 +43,13 @@ const release = [
     'stack-types',
   ].map((name) => `test/conformance/${name}.test.ts`),
   ...[
+    'bad-disk',
     'bad-disk-waits',
     'cluster-bench',
     'database-outlives-control-plane',
     'database-outlives-api-node',
     'disk-classes',
+    'disk-commands',
     'engine-upgrade',
     'fault-storm',
     'full-disk/fill-and-empty',

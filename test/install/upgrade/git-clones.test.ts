@@ -1,4 +1,5 @@
 /** Three members of the previous release are upgraded from git, as the manual prints it. */
+// @covers membership wire failover server/member server/start
 // @needs root git namespaces procps address images
 
 import * as fs from 'node:fs';
@@ -7,15 +8,15 @@ import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { dataFolder } from '#membership/folder/data-folder';
-import { controllerOf, say } from '../machines/failover/cluster-state.ts';
-import { findMarks } from '../support/upgrade/checked-load.ts';
+import { controllerOf, say } from '../../machines/failover/cluster-state.ts';
+import { findMarks } from '../../support/upgrade/checked-load.ts';
 import {
   expectUpgraded,
   installClones,
   patience,
   printedCommand,
   startPreviousCluster,
-} from '../support/upgrade/previous-cluster.ts';
+} from '../../support/upgrade/previous-cluster.ts';
 
 test('no request fails, and an upgrade that stops continues with the command that it prints', {
   timeout: 1_200_000,
