@@ -54,6 +54,8 @@ export function makeProgramsDisk(folder: string, busybox: string, file: string):
   const bin = dirname(programPath('postgres'));
   fs.writeFileSync(join(root, 'sbin/init'), init.replace('PROGRAMS', bin), { mode: 0o755 });
   const { uid, gid } = postgresUser();
+  // Some libraries may be in folders that the loader does not search by itself.
+  fs.copyFileSync('/etc/ld.so.cache', join(root, 'etc/ld.so.cache'));
   fs.writeFileSync(join(root, 'etc/passwd'), `postgres:x:${uid}:${gid}::/tmp:/bin/sh\n`);
   fs.writeFileSync(join(root, 'etc/group'), `postgres:x:${gid}:\n`);
   makeFileSystem(root, file, { mebibytes: programsMib, label: 'pileus-root' });
