@@ -11,8 +11,17 @@ import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { freePortBase, launcher, run, runOk, scratchFolder } from '../../support/cloud.ts';
-import { isNumbered, previousRelease, refusalOf, releasedProgram, releases } from './released.ts';
+import {
+  isNumbered,
+  previousRelease,
+  refusalOf,
+  releasedProgram,
+  releases,
+  runsRelease,
+} from './released.ts';
 import { smallCloud } from './released-cluster.ts';
+
+type Hosts = { name: string; joined: boolean }[];
 
 test.each(releases)(
   'a host of %s is refused unless that is the previous release, and so is a controller before 0.3',
@@ -20,10 +29,13 @@ test.each(releases)(
     const program = await releasedProgram(release);
     const data = scratchFolder('upgrade-host');
     const host = join(data, 'hosts', 'second');
+    // The working tree refuses to call a cloud that is more than one release older.
+    const listHosts = async () =>
+      runsRelease(dataFolder(data))
+        ? ((await program.json(['host', 'list', '--data', data])) as Hosts)
+        : call(dataFolder(data), 'host-list');
     const isJoined = async () =>
-      (await call(dataFolder(data), 'host-list')).some(
-        (one) => one.name === 'second' && one.joined,
-      );
+      (await listHosts()).some((one) => one.name === 'second' && one.joined);
     const expectOutcome = async (
       [file = '', ...args]: readonly string[],
       report: () => unknown,
