@@ -1,5 +1,5 @@
 /** One of four disks hangs and fails below its file system, while its index is not cached. */
-// @covers storage-node/health storage-node/index
+// @covers storage-node/health storage-node/index quorum
 // @needs root e2fsprogs libnbd-bin qemu-utils
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

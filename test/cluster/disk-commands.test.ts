@@ -1,5 +1,5 @@
 /** `pileus disk` with several workers, on one machine and on members. The tests run in order. */
-// @covers membership/disks
+// @covers membership/disks cli/commands/disks
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

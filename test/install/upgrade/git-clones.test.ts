@@ -1,5 +1,5 @@
 /** Three members of the previous release are upgraded from git, as the manual prints it. */
-// @covers membership wire failover server/member server/start
+// @covers membership wire failover server/member server/start docs/operator/upgrade.md
 // @needs root git namespaces procps address images
 
 import * as fs from 'node:fs';
