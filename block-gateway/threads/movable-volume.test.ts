@@ -281,6 +281,13 @@ describe('a volume in a worker', () => {
   };
   const noPeers = { others: () => [], callsOf: unreachable, connect: unreachable };
 
+  /** Call it before connecting: a client from before is flushed in the background, at any time. */
+  function memberBeside(others: number) {
+    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
+    router.writers.noteOthers(others);
+    return router;
+  }
+
   it('gives write-through to its clients when its machine becomes a member', async () => {
     const { client, volume } = await connected(1, { durability: 'replicated' });
     const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
@@ -292,9 +299,8 @@ describe('a volume in a worker', () => {
   });
 
   it('keeps write-back on a sole member, and flushes when another one joins', async () => {
+    const router = memberBeside(0);
     const { client, volume } = await connected(1, { durability: 'replicated' });
-    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
-    router.writers.noteOthers(0);
     await volume.flush();
     const { flushRounds: before } = await volume.stats();
     const rounds = async () => (await volume.stats()).flushRounds - before;
@@ -312,9 +318,8 @@ describe('a volume in a worker', () => {
     [1, 0, 'refused'],
     [1, 1, 'closed'],
   ])('is taken over in thread %i beside %i members: a flush is %s', async (thread, others, end) => {
+    const router = memberBeside(others);
     const { id, client, volume } = await connected(thread, { durability: 'replicated' });
-    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
-    router.writers.noteOthers(others);
     await volume.flush();
     await write(client, 1);
     await raiseEpoch(gateway.store, id, (head) => ({ ...head, gateway: noHolder }));
@@ -327,8 +332,7 @@ describe('a volume in a worker', () => {
   it('gives write-through to a TCP client of a sole member, since it may be a tunnel', async () => {
     const volumeRequest = { name: 'v', project: 'p', sizeBytes, durability: 'replicated' } as const;
     const { id } = await gateway.volumes.create(volumeRequest);
-    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
-    router.writers.noteOthers(0);
+    const router = memberBeside(0);
     const path = join(gateway.folder, 'tunnel.sock');
     const front = createServer({ pauseOnConnect: true }, (socket) =>
       gateway.nbd.accept(socket, { local: false }),
@@ -349,9 +353,8 @@ describe('a volume in a worker', () => {
 
   it('gives write-through on a sole member whose memory ends with its container', async () => {
     gateway.memory.outlivesProcess = false;
+    const router = memberBeside(0);
     const { client, volume } = await connected(1, { durability: 'replicated' });
-    const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
-    router.writers.noteOthers(0);
     await volume.flush();
     const { flushRounds: before } = await volume.stats();
     await write(client, 1);
