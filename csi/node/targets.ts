@@ -22,21 +22,42 @@ export async function bindTarget(staged: Staged, target: Target): Promise<void> 
   // A read-only mount of a device file does not protect the device.
   if (isRaw && isReadOnly)
     throw badRequest('A raw block volume cannot be read-only. Remove readOnly from the pod');
+  await removeMountPoint(readOnlySourceOf(path));
   const device = usableDevice(staged, target);
   const present = mountAt(path);
   if (present !== undefined && (present.device !== device || present.isRaw !== isRaw))
     throw occupied(path);
-  if (present?.isReadOnly && !isReadOnly && !mountAt(staged.path)?.isReadOnly) throw occupied(path);
-  if (present === undefined) {
-    fs.mkdirSync(isRaw ? dirname(path) : path, { recursive: true, mode: 0o750 });
-    if (isRaw) fs.writeFileSync(path, '', { mode: 0o600 });
-    // `ro` replaces the flags of the staged file system, and a remount would not reach the host.
-    const options = ['bind', ...(isReadOnly ? ['ro', ...(mountAt(staged.path)?.flags ?? [])] : [])];
-    await runTool(['mount', '-o', options.join(), isRaw ? device : staged.path, path], waiting);
+  if (present !== undefined) {
+    if (present.isReadOnly !== (isReadOnly || mountAt(staged.path)?.isReadOnly === true))
+      throw occupied(path);
+    return;
   }
-  // Older versions of `mount` take two steps, and may have been killed in between.
-  if (isReadOnly && !mountAt(path)?.isReadOnly)
-    await runTool(['mount', '-o', 'remount,bind,ro', path], waiting);
+  fs.mkdirSync(isRaw ? dirname(path) : path, { recursive: true, mode: 0o750 });
+  if (isRaw) fs.writeFileSync(path, '', { mode: 0o600 });
+  if (isReadOnly) await bindReadOnly(staged.path, path);
+  else await bind(isRaw ? device : staged.path, path);
+}
+
+const bind = (from: string, path: string) => runTool(['mount', '--bind', from, path], waiting);
+
+/** It exists during a call, and after one that was killed. */
+const readOnlySourceOf = (path: string) => `${path}.read-only`;
+
+/**
+ * `mount -o bind,ro` ends with a remount, which does not propagate from the driver's container to
+ * the host. A bind mount of what is already read-only does, with all its flags.
+ */
+async function bindReadOnly(from: string, path: string): Promise<void> {
+  const source = readOnlySourceOf(path);
+  fs.mkdirSync(source, { mode: 0o700 });
+  try {
+    await bind(from, source);
+    const options = ['remount', 'bind', 'ro', ...(mountAt(from)?.flags ?? [])];
+    await runTool(['mount', '-o', options.join(), source], waiting);
+    await bind(source, path);
+  } finally {
+    await removeMountPoint(source);
+  }
 }
 
 function usableDevice({ volumeId, device, path }: Staged, target: Target): string {
@@ -54,8 +75,13 @@ function usableDevice({ volumeId, device, path }: Staged, target: Target): strin
   return device.path;
 }
 
-/** Invariant: nothing is removed recursively, so no mistake here can delete a volume's files. */
 export async function removeTarget(path: string): Promise<void> {
+  await removeMountPoint(readOnlySourceOf(path));
+  await removeMountPoint(path);
+}
+
+/** Invariant: nothing is removed recursively, so no mistake here can delete a volume's files. */
+async function removeMountPoint(path: string): Promise<void> {
   await unmount(path);
   ifThere(() => (fs.lstatSync(path).isDirectory() ? fs.rmdirSync(path) : fs.unlinkSync(path)));
 }

@@ -23,12 +23,14 @@ let volumeId: string;
 let snapshotId: string;
 const created: string[] = [];
 /** Another test's new namespace would copy the machine's mounts, and keep them in use. */
-const namespace = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat']);
-const entry = ['--mount', `--target=${namespace.pid}`];
-const seen = (...path: string[]) => join(`/proc/${namespace.pid}/root`, ...path);
+const host = spawn('unshare', ['--mount', 'sh', '-c', 'mount --make-rshared /; echo; exec cat']);
+const entry = ['--mount', `--target=${host.pid}`];
+/** A driver's mounts reach the host only by propagation, as from its container. */
+const contained = ['nsenter', ...entry, 'unshare', '--mount', '--propagation=unchanged'];
+const seen = (...path: string[]) => join(`/proc/${host.pid}/root`, ...path);
 
 beforeAll(async () => {
-  await once(namespace.stdout, 'readable');
+  await once(host.stdout, 'readable');
   const settings = '{ cloud: { partPower: 4 }, proxy: { httpWorkers: 0, httpWorkersMin: 0 } }';
   cloud = await TestCloud.start('csi', settings, ['--only', 'storage']);
   const openrc = join(cloud.data, '../openrc');
@@ -38,7 +40,7 @@ beforeAll(async () => {
       folder: join(cloud.data, '..', name),
       openrc,
       options: ['--node', name],
-      prefix: ['nsenter', ...entry],
+      prefix: contained,
     });
   [a, b] = [on('a'), on('b')];
   await Promise.all([a.start(), b.start()]);
@@ -47,7 +49,7 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const id of created) for (const driver of [a, b]) await driver.unmount(id);
   await Promise.all([a.kill(), b.kill()]);
-  namespace.kill();
+  host.kill();
   await cloud.remove();
 });
 
@@ -114,6 +116,27 @@ test('a snapshot is restored into a larger volume, which a pod can mount read-on
   expect(() => write(seen(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
   const { blocks, bsize } = fs.statfsSync(seen(path));
   expect(blocks * bsize).toBeGreaterThan(2.8 * gib);
+});
+
+test('a read-only mount that was interrupted is repeated or undone', async () => {
+  const id = await publishedVolume('half-bound');
+  const volumeCapability = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_SINGLE_WRITER' } };
+  const request = { volumeId: id, volumeCapability, readonly: true, ...a.pathsOf(id) };
+  const { stagingTargetPath, targetPath: path } = request;
+  const source = `${path}.read-only`;
+  const interrupt = () =>
+    runOk('nsenter', [...entry, 'mount', '--mkdir', '--bind', stagingTargetPath, source]);
+  await a.call('NodeStageVolume', request);
+  await interrupt();
+  await a.call('NodeUnpublishVolume', { volumeId: id, path });
+  expect(fs.existsSync(source)).toBe(false);
+  await interrupt();
+  await a.call('NodePublishVolume', request);
+  expect(fs.existsSync(source)).toBe(false);
+  expect(() => write(seen(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
+  await a.unmount(id);
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await a.call('DeleteVolume', { volumeId: id });
 });
 
 test('publishing on another node cuts off the first, and the volume can return', async () => {
