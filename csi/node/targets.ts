@@ -1,6 +1,7 @@
 /** Shows a staged volume to a pod, by a bind mount of its file system or its device. */
+import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ifThere } from '#common';
 import { Failure } from '#common/failure';
 import { waiting } from '#common/mounts/export-device';
@@ -28,33 +29,33 @@ export async function bindTarget(staged: Staged, target: Target): Promise<void> 
   if (present !== undefined && (present.device !== device || present.isRaw !== isRaw))
     throw occupied(path);
   if (present !== undefined) {
-    if (present.isReadOnly !== (isReadOnly || mountAt(staged.path)?.isReadOnly === true))
-      throw occupied(path);
-    return;
+    if (present.isReadOnly === (isReadOnly || mountAt(staged.path)?.isReadOnly === true)) return;
+    const access = present.isReadOnly ? 'read-only' : 'writable';
+    const message = `Volume ${staged.volumeId} is already mounted ${access} on ${path}. Delete its pod`;
+    throw new Failure('conflict', 'already-exists', message);
   }
   fs.mkdirSync(isRaw ? dirname(path) : path, { recursive: true, mode: 0o750 });
   if (isRaw) fs.writeFileSync(path, '', { mode: 0o600 });
-  if (isReadOnly) await bindReadOnly(staged.path, path);
-  else await bind(isRaw ? device : staged.path, path);
+  if (isReadOnly) await bindReadOnly(staged, path);
+  else await runTool(['mount', '--bind', isRaw ? device : staged.path, path], waiting);
 }
 
-const bind = (from: string, path: string) => runTool(['mount', '--bind', from, path], waiting);
-
-/** It exists during a call, and after one that was killed. */
-const readOnlySourceOf = (path: string) => `${path}.read-only`;
+/** The temporary mount point of `bindReadOnly`, which remains if the driver is killed. */
+export const readOnlySourceOf = (path: string): string =>
+  join(dirname(path), `.pileus-${hash('sha256', path)}`);
 
 /**
  * `mount -o bind,ro` ends with a remount, which does not propagate from the driver's container to
- * the host. A bind mount of what is already read-only does, with all its flags.
+ * the host. A bind mount of what is already read-only does.
  */
-async function bindReadOnly(from: string, path: string): Promise<void> {
+async function bindReadOnly(staged: Staged, path: string): Promise<void> {
   const source = readOnlySourceOf(path);
   fs.mkdirSync(source, { mode: 0o700 });
   try {
-    await bind(from, source);
-    const options = ['remount', 'bind', 'ro', ...(mountAt(from)?.flags ?? [])];
+    await runTool(['mount', '--bind', staged.path, source], waiting);
+    const options = ['remount', 'bind', 'ro', ...(mountAt(staged.path)?.flags ?? [])];
     await runTool(['mount', '-o', options.join(), source], waiting);
-    await bind(source, path);
+    await runTool(['mount', '--bind', source, path], waiting);
   } finally {
     await removeMountPoint(source);
   }

@@ -12,6 +12,7 @@ import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { adminCredentials } from '../../cli/servers/credentials.ts';
 import { Session } from '../../cli/servers/session.ts';
+import { readOnlySourceOf } from '../../csi/node/targets.ts';
 import { run, runOk, TestCloud } from '../support/cloud.ts';
 import { asBlock, asFileSystem, CsiDriver } from '../support/csi-driver.ts';
 
@@ -47,10 +48,13 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const id of created) for (const driver of [a, b]) await driver.unmount(id);
-  await Promise.all([a.kill(), b.kill()]);
-  host.kill();
-  await cloud.remove();
+  try {
+    for (const id of created) for (const driver of [a, b]) await driver.unmount(id);
+  } finally {
+    await Promise.all([a.kill(), b.kill()]);
+    host.kill();
+    await cloud.remove();
+  }
 });
 
 async function publishedVolume(name: string, more: object = {}): Promise<string> {
@@ -123,7 +127,7 @@ test('a read-only mount that was interrupted is repeated or undone', async () =>
   const volumeCapability = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_SINGLE_WRITER' } };
   const request = { volumeId: id, volumeCapability, readonly: true, ...a.pathsOf(id) };
   const { stagingTargetPath, targetPath: path } = request;
-  const source = `${path}.read-only`;
+  const source = readOnlySourceOf(path);
   const interrupt = () =>
     runOk('nsenter', [...entry, 'mount', '--mkdir', '--bind', stagingTargetPath, source]);
   await a.call('NodeStageVolume', request);
@@ -134,6 +138,12 @@ test('a read-only mount that was interrupted is repeated or undone', async () =>
   await a.call('NodePublishVolume', request);
   expect(fs.existsSync(source)).toBe(false);
   expect(() => write(seen(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
+  await a.call('NodePublishVolume', request);
+  await a.call('NodeUnpublishVolume', { volumeId: id, path });
+  await a.mount(id, volumeCapability);
+  await expect(a.call('NodePublishVolume', request)).rejects.toMatchObject(
+    refusal(status.ALREADY_EXISTS, 'already mounted writable'),
+  );
   await a.unmount(id);
   await a.call('ControllerUnpublishVolume', { volumeId: id });
   await a.call('DeleteVolume', { volumeId: id });
