@@ -85,7 +85,7 @@ test.each<Role>(['admin', 'member', 'reader'])(
       const forbidden = await forbiddenIn(person, () => person.show(path));
       expect.soft(forbidden, `/${path}`).toEqual([]);
       for (const width of widths) {
-        await page.setViewportSize({ width, height: 800 });
+        await person.resize(width);
         expect.soft(await layoutFaults(page), `/${path} at ${width} px`).toEqual([]);
         const name = `${role}-${at}-${path.split(/\W/)[0]}-${width}.png`;
         if (folder && role !== 'member')

@@ -28,9 +28,9 @@ export async function checkPage(person: DashboardUser, name: string): Promise<vo
   expect
     .soft([name, ...(await person.accessibilityViolations(['color-contrast']))])
     .toEqual([name]);
-  await page.setViewportSize({ width: 390, height: 800 });
+  await person.resize(390);
   expect.soft([name, ...(await layoutFaults(page))]).toEqual([name]);
   await save('narrow');
   await page.emulateMedia({ colorScheme: 'light' });
-  await page.setViewportSize({ width: 1280, height: 800 });
+  await person.resize(1280);
 }

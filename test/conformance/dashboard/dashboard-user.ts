@@ -180,6 +180,14 @@ export class DashboardUser {
     await this.settled();
   }
 
+  /** The page learns of its new width with the next frame, and only then moves its actions. */
+  async resize(width: number): Promise<void> {
+    await this.page.setViewportSize({ width, height: 800 });
+    await this.page.evaluate(
+      'new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))',
+    );
+  }
+
   /** Waits until no request is pending. */
   async settled(): Promise<void> {
     for (let quiet = 0; quiet < 3; quiet = this.awaited.size === 0 ? quiet + 1 : 0)
