@@ -180,12 +180,13 @@ export class DashboardUser {
     await this.settled();
   }
 
-  /** The page learns of its new width with the next frame, and only then moves its actions. */
+  /** The page learns of its new width with the next frame, and its tables with the one after. */
   async resize(width: number): Promise<void> {
     await this.page.setViewportSize({ width, height: 800 });
-    await this.page.evaluate(
-      'new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))',
-    );
+    for (let frames = 0; frames < 2; frames++)
+      await this.page.evaluate(
+        'new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))',
+      );
   }
 
   /** Waits until no request is pending. */
