@@ -46,5 +46,11 @@ export async function unmount(path: string): Promise<void> {
 /** A request's path as the table has it. The kubelet's folder may be a symbolic link. */
 export function pathIn(path: string, field: string): string {
   if (!isAbsolute(required(path, field))) throw badRequest(`${field} must be an absolute path`);
-  return join(ifThere(() => fs.realpathSync(dirname(path))) ?? dirname(path), basename(path));
+  return withRealParent(path);
+}
+
+/** The result stays the same when the missing folders are created. */
+function withRealParent(path: string): string {
+  const parent = dirname(path);
+  return join(ifThere(() => fs.realpathSync(parent)) ?? withRealParent(parent), basename(path));
 }
