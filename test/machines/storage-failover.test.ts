@@ -8,7 +8,6 @@ import { TestMachines } from '../support/machines/test-machines.ts';
 import { startClientProbes } from './failover/client-probes.ts';
 import {
   findLost,
-  idleMegabytes,
   say,
   secondsSince,
   takePauses,
@@ -42,12 +41,6 @@ test('a volume is described with the shared address and the local socket', async
   expect(new URL(nbd).hostname).toBe(machines.sharedAddress);
   expect(nbd_unix).toContain(third.data);
   expect(await third.sh(`nbdinfo --size '${nbd_unix}'`)).toContain('1048576');
-});
-
-test('an idle member takes at most 200 MB and runs no database daemon', async () => {
-  expect(Math.max(...(await idleMegabytes(machines.all)))).toBeLessThanOrEqual(200);
-  const programs = machines.all.flatMap((machine) => machine.usage()).map(({ name }) => name);
-  expect(programs.filter((name) => /postgres|patroni|etcd/.test(name))).toEqual([]);
 });
 
 test('clients connect to the shared address', async () => {

@@ -2,6 +2,7 @@
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { burstPauseMs } from '#common/system/idle-memory';
 import { until } from '#common/testing/until';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import type { Probe } from './probe.ts';
@@ -52,7 +53,8 @@ export const takePauses = (probes: readonly Probe[]): Record<string, number> =>
 
 /** The PSS of each member without its guests, after V8 has released its startup memory. */
 export async function idleMegabytes(members: readonly TestMachine[]): Promise<number[]> {
-  await sleep(45_000);
+  // Forming a cluster can count as a load, after which the release begins later.
+  await sleep(burstPauseMs + 45_000);
   return members.map((member) => {
     const processes = member.usage().filter(({ name }) => !name.startsWith('qemu'));
     const total = (these: typeof processes, field: 'pssMb' | 'rssMb') =>
