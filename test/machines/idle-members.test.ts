@@ -1,5 +1,5 @@
 /** The memory of three storage members without load. */
-// @covers common/system/idle-memory.ts
+// @covers common/system/idle-memory.ts failover/election failover/ring-log
 // @needs root namespaces procps address images e2fsprogs nftables
 
 import { expect, onTestFinished, test } from 'vitest';
