@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { idleMegabytes, untilHealthy } from './failover/cluster-state.ts';
 
-/** The defaults. Other tests keep several workers running, each with a heap and an index process. */
+/** The defaults. Other tests keep several workers running, each with a heap of its own. */
 const proxy = { httpWorkers: -1, httpWorkersMin: 0 };
 
 test('an idle member takes at most 200 MB and runs no database daemon', async () => {
