@@ -1,6 +1,6 @@
 /** The kernel's mount table. A look at a mounted folder itself could wait for the cloud. */
 import * as fs from 'node:fs';
-import { basename, dirname, isAbsolute, join } from 'node:path';
+import { basename, dirname, isAbsolute, join, normalize } from 'node:path';
 import { ifThere } from '#common';
 import { waiting } from '#common/mounts/export-device';
 import { runTool } from '#common/system/tools';
@@ -46,7 +46,7 @@ export async function unmount(path: string): Promise<void> {
 /** A request's path as the table has it. The kubelet's folder may be a symbolic link. */
 export function pathIn(path: string, field: string): string {
   if (!isAbsolute(required(path, field))) throw badRequest(`${field} must be an absolute path`);
-  return withRealParent(path);
+  return withRealParent(normalize(path));
 }
 
 /** The result stays the same when the missing folders are created. */

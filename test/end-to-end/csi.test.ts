@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import Type from 'typebox';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -140,12 +140,12 @@ test('a read-only mount that was interrupted is repeated or undone', async () =>
   expect(() => write(seen(path, 'file'), '')).toThrow(expect.objectContaining({ code: 'EROFS' }));
   await a.call('NodePublishVolume', request);
   await a.call('NodeUnpublishVolume', { volumeId: id, path });
-  // The longest name, in a missing folder behind a symbolic link.
+  // The longest name, in a missing folder behind a symbolic link, by a detour.
   fs.symlinkSync('.', `${path}-link`);
-  const targetPath = join(`${path}-link`, 'missing', 'n'.repeat(255));
+  const targetPath = `${path}-none/../${basename(path)}-link/missing/${'n'.repeat(255)}`;
   await a.call('NodePublishVolume', { ...request, targetPath });
   await a.call('NodeUnpublishVolume', { volumeId: id, path: targetPath });
-  expect(fs.readdirSync(dirname(targetPath))).toEqual([]);
+  expect(fs.readdirSync(`${path}-link/missing`)).toEqual([]);
   await a.mount(id, volumeCapability);
   await expect(a.call('NodePublishVolume', request)).rejects.toMatchObject(
     refusal(status.ALREADY_EXISTS, 'already mounted writable'),
