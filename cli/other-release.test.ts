@@ -7,7 +7,7 @@ import { systemNet } from '#common/net';
 import { withCode } from '#common/testing/failures';
 import { version } from '#membership/version';
 import { call } from '#server/operator/client';
-import { releaseHeader } from '#server/operator/release-check';
+import { newArguments, releaseHeader } from '#server/operator/release-check';
 import { serveControl } from '#server/operator/server';
 import { type Answer, folderThatAnswers, line } from './testing/answering-folder.ts';
 
@@ -19,20 +19,24 @@ async function folderOfFormat(formatVersion: number, ...answers: Answer[]) {
   return folder;
 }
 
-test('a cloud of 0.5 gets no call but that of `down --all`, and one of 0.6 gets all', async () => {
+test('a cloud of 0.6 gets no call but that of `down --all`, and one of 0.7 gets all', async () => {
   // The first answer is for the probe of the socket.
-  const old = await folderOfFormat(5, done, done);
+  const old = await folderOfFormat(6, done, done);
   await expect(call(old, 'status')).rejects.toThrow(
-    withCode('other-version', /runs release 0\.5, .* down --data .* and then .* up --data /),
+    withCode('other-version', /runs release 0\.6, .* down --data .* and then .* up --data /),
   );
   expect(await call(old, 'stop-guests', { graceMs: 0 })).toBe('done');
-  expect(await call(await folderOfFormat(6, done), 'status')).toBe('done');
+  expect(await call(await folderOfFormat(7, done), 'status')).toBe('done');
 });
 
 test('an argument that the previous release would ignore is not sent to it', async () => {
+  Object.assign(newArguments, {
+    'quota-set': { bucket: '--bucket', ...newArguments['quota-set'] },
+  });
+  onTestFinished(() => void Reflect.deleteProperty(newArguments['quota-set'] ?? {}, 'bucket'));
   const ofProject = { name: 'shop', limits: { 'object.count': 5 } };
   const ofBucket = { ...ofProject, bucket: 'logs' };
-  const old = await folderThatAnswers(line({ result: '0.6.0' }), done);
+  const old = await folderThatAnswers(line({ result: '0.7.0' }), done);
   await expect(call(old, 'quota-set', ofBucket)).rejects.toThrow(
     withCode('old-controller', '--bucket'),
   );

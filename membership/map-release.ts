@@ -1,6 +1,6 @@
 /** Which releases can run with a cluster map. */
 import { Failure } from '#common';
-import { type ClusterMap, hasGrown } from './cluster-map.ts';
+import type { ClusterMap } from './cluster-map.ts';
 import { isOlder, releaseMismatch, version } from './version.ts';
 
 /** Whether a release follows a ring with fragment tables or doubled partitions. */
@@ -8,6 +8,9 @@ export const readsGrownRings = (release: string): boolean => !isOlder(release, '
 
 /** The first release that reads compressed blobs. */
 export const compressingRelease = '0.7.0';
+
+/** The oldest release that may run once a rolling upgrade has ended. */
+export const currentRelease = '0.8.0';
 
 /** Whether the map refuses every machine that is older than `release`. */
 export const admitsOnly = ({ releaseMin }: ClusterMap, release: string): boolean =>
@@ -21,8 +24,7 @@ export function mapMismatch(
 ): Failure | undefined {
   const mismatch = releaseMismatch(machine, release);
   if (mismatch !== undefined) return mismatch;
-  const missesRing = hasGrown(map) && !readsGrownRings(release);
-  if (!missesRing && !isOlder(release, map.releaseMin ?? release)) return undefined;
-  const message = `${machine} runs release ${release}, which cannot read the ${missesRing ? 'ring' : 'data'} of this cluster. Install ${version} on it`;
+  if (!isOlder(release, map.releaseMin ?? release)) return undefined;
+  const message = `${machine} runs release ${release}, which cannot read the data of this cluster. Install ${version} on it`;
   return new Failure('denied', 'other-version', message);
 }

@@ -17,35 +17,35 @@ function start(isFollower: boolean) {
     saveMap: () => undefined,
     connect: () => expect.fail('there are no nodes'),
   });
-  const raising = raiseReleaseMin(membership, '0.7.0', new AbortController().signal);
+  const raising = raiseReleaseMin(membership, '0.8.0', new AbortController().signal);
   return { clock, membership, raising };
 }
 
-test('the map refuses release 0.6 only once every machine is known to run 0.7', async () => {
+test('the map refuses release 0.7 only once every machine is known to run 0.8', async () => {
   const { clock, membership, raising } = start(false);
   let other = '';
-  membership.peerReleases.push(() => ['0.7.0', other]);
-  for (other of ['', '0.6.0']) {
+  membership.peerReleases.push(() => ['0.8.0', other]);
+  for (other of ['', '0.7.0']) {
     await clock.advance(60_000);
-    expect(admitsOnly(membership.map, '0.7.0')).toBe(false);
-    expect(mapMismatch(membership.map, 'Node n1', '0.6.0')).toBeUndefined();
+    expect(admitsOnly(membership.map, '0.8.0')).toBe(false);
+    expect(mapMismatch(membership.map, 'Node n1', '0.7.0')).toBeUndefined();
   }
-  other = '0.7.1';
+  other = '0.8.1';
   await clock.advance(60_000);
   await raising;
   const stored = encodeMap(membership.map);
-  expect(stored).toMatchObject({ version: 2, epoch: 2, releaseMin: '0.7.0' });
+  expect(stored).toMatchObject({ version: 2, epoch: 2, releaseMin: '0.8.0' });
   const map = decodeMap(stored, 'the test');
-  expect(admitsOnly(map, '0.7.0')).toBe(true);
-  expect(mapMismatch(map, 'Node n1', '0.6.0')).toMatchObject({ code: 'other-version' });
-  expect(mapMismatch(map, 'Node n1', '0.7.0')).toBeUndefined();
+  expect(admitsOnly(map, '0.8.0')).toBe(true);
+  expect(mapMismatch(map, 'Node n1', '0.7.0')).toMatchObject({ code: 'other-version' });
+  expect(mapMismatch(map, 'Node n1', '0.8.0')).toBeUndefined();
 });
 
 test('a follower waits for the map of its controller', async () => {
   const { clock, membership, raising } = start(true);
   await clock.advance(60_000);
   expect(membership.map.epoch).toBe(1);
-  await membership.adopt({ ...membership.map, epoch: 2, releaseMin: '0.7.0' });
+  await membership.adopt({ ...membership.map, epoch: 2, releaseMin: '0.8.0' });
   await clock.advance(60_000);
   await raising;
   expect(membership.map.epoch).toBe(2);

@@ -10,10 +10,10 @@ test('versions one step apart work together, others do not', () => {
   expect(worksWith('1.2.0', 'what')).toBe(false);
 });
 
-test('release 0.7 runs beside 0.6 and 0.8 only', () => {
-  const all = [undefined, '0.1.0', '0.4.0', '0.5.0', '0.6.1', '0.7.0', '0.8.0', '0.9.0'];
+test('release 0.8 runs beside 0.7 and 0.9 only', () => {
+  const all = [undefined, '0.1.0', '0.4.0', '0.6.1', '0.7.0', '0.8.0', '0.9.0', '0.10.0'];
   const refused = all.filter((one) => releaseMismatch('Node a', one));
-  expect(refused).toEqual([undefined, '0.1.0', '0.4.0', '0.5.0', '0.9.0']);
+  expect(refused).toEqual([undefined, '0.1.0', '0.4.0', '0.6.1', '0.10.0']);
   expect(releaseMismatch('Node a', '0.1.0')?.message).toMatch(/0.3 or earlier.*Stop all machines/);
 });
 

@@ -12,7 +12,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 /** The parts, with what they offer to their steps. */
 interface Parts {
   readonly replicator: { readonly folder: DataFolder };
-  readonly storage: { allowCompression(signal: AbortSignal): Promise<void> };
+  readonly storage: { endUpgrade(signal: AbortSignal): Promise<void> };
   readonly verifier: { endHandoffChecks(signal: AbortSignal): Promise<void> };
   readonly gateway: { markInternalContainers(): Promise<void> };
   readonly regions: { findFormerCopies(signal: AbortSignal): Promise<void> };
@@ -89,10 +89,10 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
   },
   {
     number: 8,
-    name: 'Refuse releases that cannot read compressed objects',
+    name: 'Refuse the previous release once no machine runs it',
     part: 'storage',
     inBackground: true,
-    run: (storage, { signal }) => storage.allowCompression(signal),
+    run: (storage, { signal }) => storage.endUpgrade(signal),
   },
 ];
 

@@ -20,8 +20,10 @@ import { secretFiles } from './secret-files.ts';
  *  4. One record for each volume, and further migrations and formats.
  *  5. Blobs that copies share, and condemned blobs.
  *  6. Volume attachments and backups of version 2, pins that expire, and further migrations.
+ *  7. Compressed blobs, grown rings, and further migrations.
+ *  8. Rows that record their writes, volumes that record their holder, and further migrations.
  */
-export const dataFormatVersion = 7;
+export const dataFormatVersion = 8;
 
 const ClusterFile = Type.Object({
   formatVersion: Type.Integer({ minimum: 1 }),

@@ -2,7 +2,7 @@ import { duplexPair } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
 import { silentLogger, systemClock } from '#common';
-import { buildRing, parseRingSpec, withBalancedTable } from '#ring';
+import { buildRing, parseRingSpec } from '#ring';
 import { serveCalls } from '#wire';
 import type { Membership } from '../membership.ts';
 import { version } from '../version.ts';
@@ -53,7 +53,7 @@ test('a refused API node makes the controller raise the map epoch once', async (
 
 test('a node of the previous release is accepted', async () => {
   const { links, connect } = controller();
-  await connect('disks', 'storage', { version: '0.6.0' });
+  await connect('disks', 'storage', { version: '0.7.0' });
   expect(links.find('disks')).toBeDefined();
   links.close();
 });
@@ -61,18 +61,9 @@ test('a node of the previous release is accepted', async () => {
 test('the release of a storage node is unknown until it connects', async () => {
   const { links, connect } = controller();
   expect(links.releases()).toEqual(['']);
-  await connect('disks', 'storage', { version: '0.6.0' });
+  await connect('disks', 'storage', { version: '0.7.0' });
   await connect('api-2', 'front', { version });
-  expect(links.releases()).toEqual(['0.6.0', version]);
-  links.close();
-});
-
-test('a node of release 0.6 is refused once the ring has a fragment table', async () => {
-  const { map, links, connect } = controller();
-  map.ring = withBalancedTable(ring, 6);
-  await connect('disks', 'storage', { version: '0.6.0' });
-  expect(links.find('disks')).toBeUndefined();
-  expect(links.whyRefused('disks')).toContain(`cannot read the ring of this cluster. Install`);
+  expect(links.releases()).toEqual(['0.7.0', version]);
   links.close();
 });
 

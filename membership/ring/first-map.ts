@@ -11,7 +11,7 @@ import {
 import { type ClusterMap, loadMap, saveMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
-import { compressingRelease } from '../map-release.ts';
+import { currentRelease } from '../map-release.ts';
 import { surveyEmpty } from './class-survey.ts';
 import { withPolicyTables } from './first-table.ts';
 import { type DeviceDisks, drivesOf, sizesOf } from './hardware.ts';
@@ -81,7 +81,7 @@ export async function ensureMap(
   const first = { clusterId, epoch: 1, nodes: [] };
   const map = folder.files.existsSync(path)
     ? { ...first, ring: decodeRingFile(folder.files.readFileSync(path)) }
-    : { ...first, ring: await firstRing(settings, choice), releaseMin: compressingRelease };
+    : { ...first, ring: await firstRing(settings, choice), releaseMin: currentRelease };
   saveMap(folder, map);
   return map;
 }

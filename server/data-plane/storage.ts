@@ -4,7 +4,7 @@ import type { Undo } from '#common';
 import { SlowCalls } from '#common/work/slow-calls';
 import { DeviceIds } from '#membership/device-ids';
 import { ringChangeStore } from '#membership/folder/change-file';
-import { compressingRelease } from '#membership/map-release';
+import { currentRelease } from '#membership/map-release';
 import { NodeSessions } from '#membership/nodes/node-sessions';
 import { raiseReleaseMin } from '#membership/raise-release';
 import { RingChange } from '#membership/ring/ring-change';
@@ -63,9 +63,8 @@ export async function openStorage(
   });
   const links = new NodeSessions(membership, log, parts.guard);
   membership.peerReleases.push(() => links.releases());
-  const allowCompression = (signal: AbortSignal) =>
-    raiseReleaseMin(membership, compressingRelease, signal);
-  await runOneTimeSteps('storage', { allowCompression }, context, opened);
+  const endUpgrade = (signal: AbortSignal) => raiseReleaseMin(membership, currentRelease, signal);
+  await runOneTimeSteps('storage', { endUpgrade }, context, opened);
   const renew = () => ensureNbdCertificate(folder, context);
   return {
     certificates: keepRenewed(await renew(), { renew, log, clock }, opened),

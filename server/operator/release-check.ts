@@ -14,22 +14,7 @@ const unannouncedFormatMax = 6;
  * The arguments that the previous release would ignore, each with the words for its refusal.
  * `test/install/upgrade/new-arguments.test.ts` compares them with that release.
  */
-export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
-  'backup-protect': { bytesPerSecond: '--bandwidth', scrubMs: '--scrub', startMs: '--start' },
-  'backup-restore-bucket': { keepsAccess: '--keep-access', key: '--key', prefix: '--prefix' },
-  'bucket-set': {
-    access: 'pileus apply',
-    disks: '--disks',
-    lifecycleRules: 'pileus apply',
-    objectLock: '--object-lock',
-    tags: 'pileus apply',
-  },
-  'node-remove': { keepSecrets: '--keep-secrets' },
-  'quota-set': { bucket: '--bucket' },
-  'ring-apply': { classes: '--class' },
-  'ring-plan': { classes: '--class' },
-  'volume-create': { project: '--project' },
-};
+export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {};
 
 /** `down --all` must work with every release, because it is the remedy. */
 export const isRefused = (call: string, release: unknown): release is string =>

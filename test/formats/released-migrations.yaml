@@ -1,6 +1,6 @@
 # The digest (migration-digest.ts) of each migration of releases 196d9d5, 9fb59517, 88e80482,
-# 8df1d06c, d0dab476 and 20d41286d, by module and in order. Digests are added at a release and never
-# changed.
+# 8df1d06c, d0dab476, 20d41286d and 8959b0c45, by module and in order. Digests are added at a
+# release and never changed.
 identity:
   - '761ccbee0b0c7d67' # 1
   - '0175e031ea538064' # 2
@@ -10,10 +10,12 @@ identity:
   - 'd15c90b5de235a2b' # 6
   - '673b2bebfdfd6d6c' # 7
   - 'd48422a69c1a3a42' # 8
+  - 'b8938e0ede84681c' # 9
 image:
   - 'f5823ce130172c6d' # 1
   - 'd976f37eda58780e' # 2
   - '070f5b7030eb9a45' # 3
+  - 'e71568c68040ae99' # 4
 operations:
   - 'f9183f287b6a84d5' # 1
   - 'fd5fd44624751b7c' # 2
@@ -38,6 +40,7 @@ volume:
   - '200c4db935834214' # 9
   - 'fddcd70b94f3108a' # 10
   - '4e27129a28658789' # 11
+  - '3da69c71dc0b3451' # 12
 compute:
   - 'cf729b1e2b46a571' # 1
   - '5c6fcc53f6103054' # 2
@@ -52,6 +55,7 @@ compute:
   - '0c1674f4366cb9d5' # 11
   - '822b4ecd1c504ea1' # 12
   - 'aa1835b70dc5da6d' # 13
+  - '3f06fd32279c5a9d' # 14
 baremetal:
   - '8553477dcd9162d1' # 1
 network:

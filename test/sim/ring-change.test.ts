@@ -6,7 +6,6 @@ import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { encodeMap } from '#membership/cluster-map';
 import { ensureTable } from '#membership/disks/code-table';
-import { mapMismatch } from '#membership/map-release';
 import { newDevice } from '#membership/ring/new-devices';
 import { targetOf } from '#membership/ring/ring-plan';
 import { withoutAsking } from '#membership/status/survival';
@@ -326,17 +325,15 @@ describe('a code that is about to be used', () => {
 describe('release 0.6', () => {
   test.each(['0.6.0', ''])('can follow a change while a machine reports %j', async (release) => {
     const store = await filled([...equal(7), 0]);
-    const mismatchOf = (theirs: string) => mapMismatch(store.membership.map, 'Node n', theirs);
     store.releases = [version, release];
     await store.apply({ weights: { d8: 1 } });
     await store.runUntil();
-    expect([encodeMap(store.membership.map).version, mismatchOf('0.6.0')]).toEqual([1, undefined]);
+    expect(encodeMap(store.membership.map).version).toBe(1);
 
     store.releases = [version, version];
     await store.apply({});
     await store.runUntil();
-    expect([encodeMap(store.membership.map).version, mismatchOf(version)]).toEqual([2, undefined]);
-    expect(mismatchOf('0.6.0')).toMatchObject({ code: 'other-version' });
+    expect(encodeMap(store.membership.map).version).toBe(2);
     await store.expectReadable();
   });
 

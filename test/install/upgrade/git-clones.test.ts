@@ -51,5 +51,5 @@ test('no request fails, and an upgrade that stops continues with the command tha
   expect(pidOfUpgraded()).toBe(pid);
   await expectUpgraded(machines, load);
   expect(await findMarks(machines.all, series), 'no fragment has moved').toEqual(marks);
-  await until(() => loadMap(dataFolder(m1.data))?.releaseMin === '0.7.0');
+  await until(() => loadMap(dataFolder(m1.data))?.releaseMin === '0.8.0');
 });

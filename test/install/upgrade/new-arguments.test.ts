@@ -10,7 +10,7 @@ import { runOk } from '../../support/cloud.ts';
 import { previousRelease, releasedProgram } from './released.ts';
 
 /** Only the controller's own processes send these. */
-const internal = ['bucket-public requester', 'user-rotate-admin areExposed'];
+const internal = [] as string[];
 
 type Table = Readonly<Record<string, { readonly schema: { readonly properties: object } }>>;
 
@@ -23,7 +23,7 @@ test('every argument that a call has gained since the previous release is listed
   const { folder } = await releasedProgram(previousRelease);
   // An import here would resolve the release's `#` paths in the working tree.
   const script = 'console.log(JSON.stringify((await import(process.argv[1])).callTable))';
-  const path = join(folder, 'server/operator/call-table.ts');
+  const path = join(folder, 'core/control/calls/call-table.ts');
   const released: Table = JSON.parse(await runOk(process.execPath, ['-e', script, path]));
   const known = new Set([...argumentsOf(released), ...internal]);
   const shared = Object.entries(callTable).filter(([name]) => name in released);

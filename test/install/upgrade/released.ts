@@ -20,11 +20,12 @@ export const releases = [
   '8df1d06c',
   'd0dab476',
   '20d41286d',
+  '8959b0c45',
 ] as const;
 export type Release = (typeof releases)[number];
 
 /** The only release that may run beside the working tree. */
-export const previousRelease: Release = '20d41286d';
+export const previousRelease: Release = '8959b0c45';
 
 /** From 0.4 on, a release reports its own version. */
 export const isNumbered = (release: Release): boolean => dataFormats[release] >= 4;
@@ -32,7 +33,7 @@ export const isNumbered = (release: Release): boolean => dataFormats[release] >=
 /** Matches the refusal between a release and the working tree, which either side may word. */
 export const refusalOf = (release: Release, machine = ''): RegExp =>
   new RegExp(
-    `${machine} runs release ${isNumbered(release) ? '0.[457].0' : '0.3 or earlier'}.* Stop all machines, install the newer`,
+    `${machine} runs release ${isNumbered(release) ? '0.[4568].0' : '0.3 or earlier'}.* Stop all machines, install the newer`,
   );
 
 /** The `formatVersion` that each release writes to `pileus.json`. */
@@ -43,6 +44,7 @@ export const dataFormats: Readonly<Record<Release, number>> = {
   '8df1d06c': 4,
   d0dab476: 5,
   '20d41286d': 6,
+  '8959b0c45': 7,
 };
 
 export async function releasedProgram(release: Release): Promise<ReleasedProgram> {
