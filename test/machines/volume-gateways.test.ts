@@ -139,6 +139,8 @@ test('with a machine down, volumes are deleted and a local one is not taken from
   );
   for (const volume of ['used', 'clone', 'routed']) {
     await call(controller(), 'volume-release', { volume });
+    for (const { id } of await call(controller(), 'volume-attachments', { volume }))
+      await call(controller(), 'volume-detach', { volume, attachment: id });
     await call(controller(), 'volume-delete', { volume, cascade: true });
   }
   await expect(runOk('qemu-img', ['info', local('m2').href])).rejects.toThrow('durability local');

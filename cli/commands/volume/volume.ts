@@ -159,9 +159,7 @@ function showCommand(): Command {
 
 function deleteCommand(): Command {
   return new Command('delete')
-    .description(
-      'delete a volume that has no client, and no attachment but that of create --export',
-    )
+    .description('delete a volume that has no client, export or other attachment')
     .argument('<volume>', 'id or name')
     .addOption(dataOption())
     .option('--cascade', 'also delete its snapshots')

@@ -184,7 +184,7 @@ export const renameVolume = (core: VolumeCore, id: string, name: string): Promis
 
 const inUse = (message: string) => new Failure('conflict', 'volume-in-use', message);
 
-/** Scripts expect the exports of a volume that they created to go with it, if it has no client. */
+/** An export has no client while its guest is shut down, so every attachment is in the way. */
 export async function deleteVolume({ core }: Operator, id: string, cascade: boolean) {
   const why = await whyInUse(core, id, 'deleted');
   if (why !== undefined) throw inUse(why);
@@ -195,18 +195,16 @@ export async function deleteVolume({ core }: Operator, id: string, cascade: bool
   }
   await refuseOtherSnapshots(core, { volumeId: id, cascade });
   await run(core, id, async (transaction, volume, by) => {
-    const attachments = await findRows(transaction, 'volume_attachment', { volume_id: id });
-    const other = attachments.find((row) => !isExport(row) || volume.user_id !== operatorUser);
+    await refuseHolders(core, id, { transaction, change: 'deleted' });
+    const [other] = await findRows(transaction, 'volume_attachment', { volume_id: id });
     if (other !== undefined)
       throw inUse(
         `Volume ${id} is in use by attachment ${engineIdOf(other)}. Remove that first with: pileus volume detach ${id} ${engineIdOf(other)}`,
       );
-    await refuseHolders(core, id, { transaction, change: 'deleted' });
     if (!cascade && (await hasSnapshots(transaction, id))) {
       const message = `Volume ${id} has snapshots. Delete them first, or add --cascade`;
       throw new Failure('conflict', 'snapshot-in-use', message);
     }
-    await deleteRows(transaction, 'volume_attachment', { volume_id: id });
     return await beginDelete(core, transaction, by, volume, { cascade, force: false });
   });
   // The workflow keeps a volume to which a client has connected meanwhile.

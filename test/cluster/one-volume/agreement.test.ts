@@ -22,9 +22,6 @@ afterAll(() => cloud?.remove());
 
 type Model = Record<string, VolumeView>;
 
-/** `pileus volume delete` removes these with their exports. */
-const createdByCommand = new Set<string>();
-
 /** Makes one change, in the cloud and in the model. */
 async function change(through: VolumeInterface, model: Model, random: Random, name: string) {
   const pick = <T>(all: readonly T[]): T | undefined => all[random.below(all.length || 1)];
@@ -33,12 +30,10 @@ async function change(through: VolumeInterface, model: Model, random: Random, na
   const [id, volume] = pick(Object.entries(model)) ?? [];
   const blank = { name, state: 'available', snapshots: {}, exports: [] };
   const hasRoom = Object.keys(model).length < volumesMax;
-  const isCommand = through.name === 'pileus volume';
   if (id === undefined || volume === undefined || (hasRoom && random.below(4) === 0)) {
     const isClone = id !== undefined && volume !== undefined && random.below(2) === 0;
     const created = await (isClone ? through.clone(id, name) : through.create(name, bytesOf(1)));
     model[created] = { ...blank, sizeGib: isClone ? volume.sizeGib : 1 };
-    if (isCommand) createdByCommand.add(created);
     return;
   }
   const set = (after: Partial<VolumeView>) => {
@@ -60,7 +55,7 @@ async function change(through: VolumeInterface, model: Model, random: Random, na
       set({ exports: [...volume.exports, name].sort() });
     },
     async () => {
-      if (exported !== undefined && !(isCommand && createdByCommand.has(id)))
+      if (exported !== undefined)
         return await expect(through.delete(id)).rejects.toThrow(/in use|still attached/);
       await through.delete(id);
       delete model[id];
@@ -106,4 +101,17 @@ test('the list has a header, and shows the project, the state and the usage', as
     .map((one) => one.split(/ {2,}/));
   expect(lines[0]).toEqual(['name', 'project', 'size', 'used', 'state', 'id']);
   expect(lines).toContainEqual(['readme', 'admin', '512 MiB', '8 KiB', 'in-use', id]);
+});
+
+test('the command deletes no exported volume, although no client is connected', async () => {
+  const machine = new LoopbackMember(cloud);
+  const { id: volume } = await machine.call('volume-create', { name: 'off', size: gib });
+  for (const how of [{ id: 'operator' }, { id: 'kvm1' }, { id: 'reader', readOnly: true }]) {
+    await machine.call('volume-export', { volume, ...how });
+    await expect(machine.call('volume-delete', { volume, cascade: true })).rejects.toThrow(
+      `pileus volume detach ${volume} ${how.id}`,
+    );
+    await machine.call('volume-detach', { volume, attachment: how.id });
+  }
+  await machine.call('volume-delete', { volume });
 });

@@ -127,7 +127,8 @@ test('after a reboot the data is there, and the tour runs again', async () => {
   expect(await machine.runOk('cat /var/lib/pileus/guests/*/console.log')).toContain('Power down');
   expect(await asUser('swift download first hello.txt -o -')).toBe(greeting);
   // Frees the tour's names.
-  await asUser(`./pileus volume delete disk
+  await asUser(`./pileus volume detach disk operator
+    ./pileus volume delete disk
     swift delete first
     ./pileus server delete web --with-volume --yes`);
   await prepareUser();

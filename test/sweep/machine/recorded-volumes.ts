@@ -78,6 +78,8 @@ export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudV
       if (isBackup(name)) await deleteBackup(api, name);
       else {
         await cloud.operator('volume-release', { volume: name });
+        for (const { id } of await api.records.attachments(await idOf(name)))
+          await cloud.operator('volume-detach', { volume: name, attachment: id });
         await cloud.operator('volume-delete', { volume: name, cascade: true });
       }
       await api.settled();
