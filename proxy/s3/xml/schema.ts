@@ -26,7 +26,7 @@ export interface Shape {
 export interface XmlSchema {
   /** Its name in responses. In a request it can have any, since the route selects the schema. */
   readonly root: string;
-  /** Counts opening and closing tags. Each blocks the event loop for about 3 µs. */
+  /** Counts opening and closing tags. A document may have as many attributes. */
   readonly tagsMax: number;
   readonly shape: Shape;
   /** `MalformedXML` unless the document has an error code of its own. */
