@@ -14,7 +14,9 @@ const unannouncedFormatMax = 6;
  * The arguments that the previous release would ignore, each with the words for its refusal.
  * `test/install/upgrade/new-arguments.test.ts` compares them with that release.
  */
-export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {};
+export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
+  'user-iam-create': { project: '--project' },
+};
 
 /** `down --all` must work with every release, because it is the remedy. */
 export const isRefused = (call: string, release: unknown): release is string =>

@@ -161,6 +161,26 @@ test("an IAM user gets another project's bucket, and a tenant's user is not take
   app.close();
 });
 
+test('with --bucket, --project only finds the bucket, and the key has no role there', async () => {
+  await bucket('create orders --project tenant');
+  const made = await json('user create agency --bucket theirs --read-only --project tenant');
+  expect(made).toMatchObject({ project: 'tenant', role: 'iam' });
+  const agency = new S3Client(cloud.info.endpoints.s3, made.s3);
+  const status = async (method: string, path: string) =>
+    (await agency.send({ method, path })).status;
+  expect([
+    await status('GET', '/theirs'),
+    await status('PUT', '/theirs/c'),
+    await status('GET', '/orders'),
+    await status('DELETE', '/orders'),
+  ]).toEqual([200, 403, 403, 403]);
+  agency.close();
+  for (const option of ['--role member', '--password a-long-one'])
+    await expect(json(`user create other --bucket theirs ${option}`)).rejects.toThrow(
+      'has no role, password or openrc',
+    );
+});
+
 test('only those who control a bucket restore it through the API', async () => {
   const { api } = cloud.info.endpoints;
   const statusFor = async (role: string, project: string) => {

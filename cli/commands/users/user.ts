@@ -89,10 +89,16 @@ export function userCommand(): Command {
   ]).addHelpText('after', examples);
 }
 
+/** An IAM user has no login and no role. */
+const loginOptions = ['role', 'openrc', 'password', 'passwordStdin'] as const;
+
 function createCommand(): Command {
   const command = cloudCommand('create', 'create a key for one bucket, or a user in a project')
     .argument('<name>', 'user name')
-    .option('--project <name>', "the user's project (default: a new one with the user's name)")
+    .option(
+      '--project <name>',
+      "the user's project (default: a new one with the user's name); with --bucket, the bucket's",
+    )
     .option('--role <role>', `${roles.join(', ')} (default: member)`)
     .option('--openrc <file>', "write the user's openrc to this new file, instead of printing it")
     .option('--s3', 'also create an S3 access key')
@@ -101,21 +107,29 @@ function createCommand(): Command {
     .option('--password <word>', 'password; other local users can see it in the process list')
     .option('--password-stdin', 'read the password from standard input');
   return command.action(async (name: string, options: CreateOptions) => {
-    const { password, passwordStdin, bucket, s3 = bucket !== undefined } = options;
+    const {
+      password,
+      passwordStdin,
+      project,
+      readOnly,
+      bucket,
+      s3 = bucket !== undefined,
+    } = options;
     if (password !== undefined && passwordStdin === true)
       command.error('error: specify either --password <word> or --password-stdin');
-    if ((password ?? passwordStdin ?? options.project ?? options.openrc) === undefined && !s3)
+    if ((password ?? passwordStdin ?? project ?? options.openrc) === undefined && !s3)
       command.error(
         'error: specify --project, --s3, --bucket, --password <word> or --password-stdin',
       );
-    if (options.readOnly === true && bucket === undefined)
+    if (readOnly === true && bucket === undefined)
       command.error('error: --read-only needs --bucket. In a project, use --role reader');
-    const hasLogin =
-      (password ?? passwordStdin ?? options.project ?? options.role ?? options.openrc) !==
-      undefined;
-    const request = { name, container: bucket, readOnly: options.readOnly };
+    if (bucket !== undefined && loginOptions.some((one) => options[one] !== undefined))
+      command.error(
+        'error: --bucket creates an IAM user, which has no role, password or openrc. For a user with a login, omit --bucket, and then run `pileus bucket grant`',
+      );
+    const request = { name, container: bucket, project, readOnly };
     const user =
-      bucket === undefined || hasLogin
+      bucket === undefined
         ? await createUser({ ...options, name, s3 })
         : printCreated(await call(folderOf(options), 'user-iam-create', request), options);
     if (options.json === true || user.s3 === undefined) return;
@@ -126,28 +140,20 @@ function createCommand(): Command {
 }
 
 async function createUser(options: CreateOptions & { readonly name: string }) {
-  const { name, project, s3, bucket: container } = options;
+  const { name, project, s3, role = 'member', openrc: file } = options;
   const folder = folderOf(options);
-  const bucket = container && (await call(folder, 'bucket-find', { container }));
-  // A member could escape the bucket's quota by creating another bucket.
-  const role = options.role ?? (bucket && project === undefined ? 'reader' : 'member');
   const password = options.passwordStdin
     ? await readPassword(process.stdin, process.stderr)
     : newPassword(options.password ?? randomSecret(systemRandom, 18));
   const request = { name, password, role, s3, project: project ?? name };
-  const { openrc: file } = options;
-  const isTenant = file !== undefined || (project !== undefined && !bucket);
-  const info = isTenant ? await call(folder, 'info') : undefined;
+  const info = (file ?? project) === undefined ? undefined : await call(folder, 'info');
   const user = await withNewFile(file, () =>
     call(folder, 'user-create', { ...request, newProject: project === undefined }),
   );
   const isGenerated = (options.password ?? options.passwordStdin) === undefined;
   const login = info && giveLogin(user, info, { password, isGenerated, file });
-  // The secret key is printed only here, so it must not depend on the grant.
   printCreated({ ...user, ...login }, options);
   if (login !== undefined && options.json !== true) print(`\n${renderLogin(login, file)}`);
-  const grant = { container, user: user.id, readOnly: options.readOnly };
-  if (bucket) await call(folder, 'bucket-grant', { ...grant, project: bucket.account });
   return user;
 }
 

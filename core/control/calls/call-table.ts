@@ -224,6 +224,8 @@ export const callTable = {
   'user-iam-create': takes({
     name,
     container: text(256),
+    /** Of the bucket. */
+    project: optional(name),
     readOnly: flag,
   }).returns<answers.CreatedUser>(),
   'user-iam-list': takes({ after: cursor }).returns<CallPage<answers.UserSummary>>(),

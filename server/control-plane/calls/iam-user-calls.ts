@@ -2,7 +2,7 @@
 
 import { Failure } from '#common';
 import type { UserSummary } from '#core/control/calls/call-results';
-import type { Handlers } from '#core/control/calls/call-table';
+import type { CallArguments, Handlers } from '#core/control/calls/call-table';
 import type { Cursor } from '#core/control/calls/storage-call-table';
 import type { Named } from '#core/identity';
 import type { IamUserState } from '#proxy';
@@ -97,10 +97,10 @@ async function setSuspended(parts: BucketCallParts, key: string, isSuspended: bo
 
 async function create(
   parts: BucketCallParts,
-  { name, container, readOnly }: { name: string; container: string; readOnly?: boolean },
+  { name, readOnly, ...bucket }: CallArguments<'user-iam-create'>,
 ) {
   const { iamUsers } = parts.objects;
-  const { account, owner } = await findBucket(parts, { container });
+  const { account, container, owner } = await findBucket(parts, bucket);
   const path = { account, name };
   if ((await parts.identity.operator.find('user', name)) ?? (await iamUsers.find(path))) {
     const message = `User ${name} exists already. To give it this bucket, run: pileus bucket grant ${container} ${name}`;
