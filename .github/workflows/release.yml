@@ -72,9 +72,9 @@ jobs:
           echo "IMAGE=$registry/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
           podman login --username "$GITHUB_ACTOR" --password-stdin $registry <<<"$GH_TOKEN"
           helm registry login --username "$GITHUB_ACTOR" --password-stdin $registry <<<"$GH_TOKEN"
-      - name: Pack the chart and the npm tarball
+      - name: Pack the charts and the npm tarball
         run: tools/release/release.sh pack dist "$IMAGE"
-      - name: Publish the image and the chart
+      - name: Publish the image and the charts
         run: tools/release/release.sh push dist "$IMAGE"
       - name: Publish the packages
         run: >

@@ -1,23 +1,26 @@
 #!/bin/bash
 # The steps of the release workflow, so that they can be tried on any machine (docs/releasing.md).
 #
-#   release.sh check TAG            fails unless the tag, the package, the chart and the changelog name one version
+#   release.sh check TAG            fails unless the tag, the package, the charts and the changelog name one version
 #   release.sh tag                  checks that, and tags the present commit
 #   release.sh try ENGINE IMAGE     stores and reads an object in a container of the image, with docker or podman
 #   release.sh list ENGINE IMAGE    prints the software in the image, with its licenses
-#   release.sh pack FOLDER IMAGE    adds the chart, which uses IMAGE, npm's tarball, the notes and the checksums to FOLDER
-#   release.sh push FOLDER IMAGE    publishes FOLDER/image-*.tar as IMAGE, and the chart below IMAGE/charts
+#   release.sh pack FOLDER IMAGE    adds the charts, which use IMAGE, npm's tarball, the notes and the checksums to FOLDER
+#   release.sh push FOLDER IMAGE    publishes FOLDER/image-*.tar as IMAGE, and the charts below IMAGE/charts
 set -euo pipefail
 die() { echo "release.sh: $*" >&2; exit 1; }
 SOURCES=$(readlink -f "$(dirname "$(readlink -f "$0")")/../..")
 VERSION=$(sed -n 's/^  "version": "\(.*\)",/\1/p' "$SOURCES/package.json")
+CHARTS=(pileus pileus-csi)
 notes() { awk -v version="$VERSION" '/^## / { isIn = $2 == version; next } isIn' "$SOURCES/CHANGELOG.md"; }
 
 case "${1:-} $#" in
   'check 2')
     [ "$2" = "v$VERSION" ] || die "the tag is $2, and package.json has the version $VERSION"
-    for field in version appVersion; do
-      grep -qx "$field: $VERSION" "$SOURCES/tools/helm/pileus/Chart.yaml" || die "the chart's $field is not $VERSION"
+    for chart in "${CHARTS[@]}"; do
+      for field in version appVersion; do
+        grep -qx "$field: $VERSION" "$SOURCES/tools/helm/$chart/Chart.yaml" || die "the $field of the chart $chart is not $VERSION"
+      done
     done
     [ -n "$(notes)" ] || die "CHANGELOG.md has no section for $VERSION"
     ;;
@@ -47,11 +50,13 @@ case "${1:-} $#" in
   'pack 3')
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
-    cp -r "$SOURCES/tools/helm/pileus" "$work/"
-    sed -i "s|repository: localhost/pileus|repository: $3|" "$work/pileus/values.yaml"
-    helm package --destination "$work" "$work/pileus" >/dev/null
-    # npm's tarball has the same name.
-    mv "$work/pileus-$VERSION.tgz" "$2/pileus-chart-$VERSION.tgz"
+    for chart in "${CHARTS[@]}"; do
+      cp -r "$SOURCES/tools/helm/$chart" "$work/"
+      sed -i "s|repository: localhost/pileus|repository: $3|" "$work/$chart/values.yaml"
+      helm package --destination "$work" "$work/$chart" >/dev/null
+      # npm's tarball is pileus-VERSION.tgz too.
+      mv "$work/$chart-$VERSION.tgz" "$2/$chart-chart-$VERSION.tgz"
+    done
     "$SOURCES/tools/release/tarball.sh" "$2" >/dev/null
     notes >"$2/notes.md"
     (cd "$2" && sha256sum -- *.deb *.tgz *.tsv >SHA256SUMS)
@@ -66,7 +71,7 @@ case "${1:-} $#" in
       die "this clone has no tag of a release: run \`release.sh tag\`, or fetch the tags"
     [ "$newest" != "v$VERSION" ] || tags+=(latest)
     for tag in "${tags[@]}"; do podman manifest push --all "$list" "docker://$3:$tag"; done
-    helm push "$2/pileus-chart-$VERSION.tgz" "oci://$3/charts"
+    for chart in "${CHARTS[@]}"; do helm push "$2/$chart-chart-$VERSION.tgz" "oci://$3/charts"; done
     ;;
   *) sed -n '2,9s/^# \?//p' "$0" && exit 2 ;;
 esac
