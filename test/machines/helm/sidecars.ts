@@ -11,21 +11,23 @@ import type { kubernetesNode } from './kubernetes-node.ts';
 import { csiChart } from './release.ts';
 
 const { sidecars } = parse(fs.readFileSync(join(csiChart, 'values.yaml'), 'utf8'));
-const paths = { provisioner: 'provisioner/v5', resizer: 'resizer', snapshotter: 'snapshotter/v8' };
 
 /** `go install` refuses a module with `replace` directives. The snapshotter's names a folder. */
 const build = `export CGO_ENABLED=0 GOGC=400 GOFLAGS=-mod=mod && cd "$1" && rm -rf source &&
   folder() { go mod download -json "$1" | jq -r .Dir; } &&
   cp -r "$(folder "$0")" source && chmod -R u+w source && cd source &&
-  case $0 in *snapshotter*) cp -r "$(folder "\${0%/v8@*}/client/v8@v8.2.0")" client &&
+  case $0 in *snapshotter*) cp -r "$(folder "\${0%/v8@*}/client/v8@v8.6.0")" client &&
     chmod -R u+w client && cp -r client/config/crd .. ;; esac &&
   go build -gcflags="all=-N -l -dwarf=false" -ldflags=-s -o .. \\
     $(ls -d ./cmd/csi-* ./cmd/snapshot-controller 2>/dev/null) && rm -rf "$1/source"`;
 
 /** Returns the folder of its programs. */
-export function buildSidecar(name: keyof typeof paths): Promise<string> {
+export function buildSidecar(name: string): Promise<string> {
   const tag = sidecars[name].split(':')[1];
-  return installOnce(`github.com/kubernetes-csi/external-${paths[name]}@${tag}`, build);
+  return installOnce(
+    `github.com/kubernetes-csi/external-${name}/${tag.split('.')[0]}@${tag}`,
+    build,
+  );
 }
 
 export async function importSidecars(node: ReturnType<typeof kubernetesNode>): Promise<void> {

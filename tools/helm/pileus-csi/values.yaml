@@ -36,7 +36,7 @@ node:
 
 # An empty image omits that sidecar. The snapshotter runs only where its API is installed.
 sidecars:
-  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
-  attacher: registry.k8s.io/sig-storage/csi-attacher:v4.9.0
-  resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
-  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.4.1
+  attacher: registry.k8s.io/sig-storage/csi-attacher:v4.13.1
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v2.3.1
+  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1
