@@ -58,8 +58,9 @@ export function openDashboard(
     idleMs: settings.cloud.dashboardIdleMs,
   });
   const secure = tls === undefined ? {} : { tls };
-  const isStated = (own: string) =>
-    `${own}${settings.api.publicUrl}${settings.api.publicHost}` !== '';
+  // No browser resolves the name of a Kubernetes Service.
+  const publicHost = settings.api.publicHost.replace(/^[^.]+\.[^.]+\.svc\..*/, '');
+  const isStated = (own: string) => `${own}${settings.api.publicUrl}${publicHost}` !== '';
   const downloads = new Downloads(clock, random);
   return listenDashboard({
     address,

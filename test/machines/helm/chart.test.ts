@@ -89,6 +89,7 @@ test('the chart passes lint, and the schemas of the oldest and a recent Kubernet
   for (const kubernetes of ['1.25', '1.37'])
     await runOk(join(python, 'bin/kubernetes-validate'), ['--strict', '-k', kubernetes, file]);
   expect(rendered[0]).toContain(`image: "localhost/pileus:${version}"`);
+  expect(rendered[0]).toMatch(/PUBLIC_HOST\s+value: "shop-pileus.storage.svc.cluster.local"/);
   expect(rendered[2]).toMatch(/PILEUS_GATEWAY_CACHE_BYTES\s+value: "268435456"/);
   expect(rendered[2]).toMatch(/PILEUS_S3_BASE_DOMAINS\s+value: "a.example,b.example"/);
   await expect(render('shop', { members: 2 })).rejects.toThrow('members');

@@ -79,6 +79,10 @@ nbd: 8088
 {{- $_ := set $all "cloud.peers" $peers -}}
 {{- $_ := set $all "cloud.peerSecretFile" "/run/pileus/peers/peerSecret" -}}
 {{- $_ := set $all "cloud.memberDiscovery" false -}}
+{{- /* Behind another type of Service, the catalog names the address that its client has used. */ -}}
+{{- if eq .Values.service.type "ClusterIP" -}}
+  {{- $_ := set $all "api.publicHost" (printf "%s.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain) -}}
+{{- end -}}
 {{- if .Values.configSecret -}}
   {{- $_ := set $all "cloud.configFolder" "/run/pileus/config" -}}
 {{- end -}}
