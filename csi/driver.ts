@@ -34,7 +34,7 @@ const name = 'csi.pileus';
 export async function startDriver(options: DriverOptions): Promise<Driver> {
   const { socket, version, node, registration, clock, log } = options;
   const api = new VolumeApi(onceSuccessful(options.logIn), clock);
-  const parts = node && { api, nodeId: nodeIdOf(node.name), fileSystem: node.fileSystem };
+  const parts = node && { api, nodeId: nodeIdOf(node.name), fileSystem: node.fileSystem, log };
   const problem = node && cgroupProblem('helpers');
   if (problem) log.warn(`mounts will end with this container or service, because ${problem}`);
   const services = {

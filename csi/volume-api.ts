@@ -6,6 +6,7 @@ import { pollUntil } from '#common/time/poll';
 
 /** A login to one project. A path begins with the type of a service in the catalog. */
 export interface ApiSession {
+  readonly credentials: { readonly identityUrl: string };
   send(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: object): Promise<unknown>;
   get<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>>;
   list<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>[]>;
@@ -80,6 +81,10 @@ export class VolumeApi {
   constructor(session: () => Promise<ApiSession>, clock: Clock) {
     this.session = session;
     this.clock = clock;
+  }
+
+  async url(): Promise<string> {
+    return (await this.session()).credentials.identityUrl;
   }
 
   /** A volume that is deleted, but still restorable, is not found. */

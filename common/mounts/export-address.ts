@@ -37,6 +37,13 @@ export const gatewaysOf = ({ uri, addresses = [] }: ExportAddress): string[] => 
   ...new Set([...addresses, new URL(uri).host]),
 ];
 
+/** A cloud that listens on all interfaces and has no public name prints the loopback address. */
+export function uriSeenFrom(apiUrl: string, uri: string): string {
+  const url = new URL(uri);
+  if (url.hostname === '127.0.0.1') url.hostname = new URL(apiUrl).hostname;
+  return url.href;
+}
+
 export const exportNameOf = ({ uri }: ExportAddress): string =>
   decodeURIComponent(new URL(uri).pathname.slice(1));
 

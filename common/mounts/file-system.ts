@@ -13,11 +13,28 @@ export interface MountTerms {
   readonly options?: string | undefined;
 }
 
-/** A volume without data reads as zeros, so nothing needs to be cleared. */
+/**
+ * A volume moves between hosts, whose kernels may be older than these tools, so it gets only
+ * features that Linux 5.10 mounts. It has no data and reads as zeros, so nothing is cleared.
+ */
 const formatters = {
-  ext4: ['mkfs.ext4', '-qF', '-m', '0', '-E', 'nodiscard,lazy_itable_init=1,lazy_journal_init=1'],
-  xfs: ['mkfs.xfs', '-qfK'],
+  ext4: async () => [
+    ...['mkfs.ext4', '-qF', '-m', '0', '-O', `none,${ext4Features.join()}`],
+    ...['-E', 'nodiscard,lazy_itable_init=1,lazy_journal_init=1'],
+  ],
+  xfs: async () => {
+    // It refuses a feature that it does not know, even to turn it off.
+    const { stderr: usage } = await tryTool(['mkfs.xfs']);
+    const known = Object.entries(laterXfsFeatures).filter(([name]) => usage.includes(`${name}=`));
+    return ['mkfs.xfs', '-qfK', ...known.flatMap(([name, section]) => [section, `${name}=0`])];
+  },
 } as const;
+const ext4Features = [
+  ...['has_journal', 'ext_attr', 'resize_inode', 'dir_index', 'filetype', 'extent', '64bit'],
+  ...['flex_bg', 'sparse_super', 'large_file', 'huge_file', 'dir_nlink', 'extra_isize'],
+  'metadata_csum',
+];
+const laterXfsFeatures = { nrext64: '-i', exchange: '-i', parent: '-n', metadir: '-m' } as const;
 const writeMs = 30_000;
 
 /** Returns the type of the file system that the device has, which may differ from `wanted`. */
@@ -36,10 +53,22 @@ export async function ensureFileSystem(
     if (!mayFormat) throw new Failure('conflict', 'no-file-system', message);
   }
   // The lock waits for a formatter whose caller was killed.
-  const format = ['flock', marker, ...formatters[wanted], device.attached];
+  const format = ['flock', marker, ...(await formatters[wanted]()), device.attached];
   await runTool([...device.besideDaemons, ...format], waiting);
   fs.rmSync(marker);
   return { type: wanted, isNew: true };
+}
+
+/**
+ * Makes the repairs that are safe without an operator, as a boot does. The kernel does not grow an
+ * ext4 that has recorded an error. Returns what is left to repair. The device must not be mounted.
+ */
+export async function checkFileSystem(device: ExportDevice, type: string) {
+  if (!isExt(type)) return undefined;
+  const { status, stdout, failure } = await tryTool(['e2fsck', '-p', device.attached], waiting);
+  // 1 and 2 report corrected errors, and 4 others.
+  if (failure !== undefined && (status === undefined || status >= 8)) throw failure;
+  return Number(status) >= 4 ? stdout.trim().split('\n').slice(-5).join(' ') : undefined;
 }
 
 export async function mountFileSystem(device: ExportDevice, folder: string, terms: MountTerms) {

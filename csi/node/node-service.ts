@@ -15,6 +15,7 @@ import {
 } from '../protocol/requests.ts';
 import type { Calls } from '../protocol/serve.ts';
 import { isId } from '../volume-api.ts';
+import { clearDefect, findDefect } from './defects.ts';
 import { mountAt, mountsOf, pathIn } from './mount-table.ts';
 import { type NodeParts, type Staged, stageVolume, unstageVolume } from './staging.ts';
 import { bindTarget, removeTarget } from './targets.ts';
@@ -87,7 +88,7 @@ async function statisticsOf(staged: Staged) {
   const { device, path } = staged;
   const mount = mountAt(path);
   if (mount === undefined || mount.device !== device.path) throw notHere(staged);
-  const { problem } = device;
+  const problem = device.problem ?? findDefect(device);
   const volumeCondition = { abnormal: problem !== undefined, message: problem ?? 'Connected' };
   if (mount.isRaw || device.isDead)
     return { usage: [{ unit: 'BYTES', total: device.sizeBytes }], volumeCondition };
@@ -110,6 +111,6 @@ async function expand(staged: Staged, requiredBytes: number) {
   await device.grow(requiredBytes);
   // The pod's own mount may be read-only.
   const mount = mountsOf(device.path).find((one) => !one.isRaw && !one.isReadOnly);
-  if (mount !== undefined) await growFileSystem(device, mount.path);
+  if (mount !== undefined) await growFileSystem(device, mount.path).then(() => clearDefect(device));
   return { capacityBytes: device.sizeBytes };
 }

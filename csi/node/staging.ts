@@ -3,15 +3,18 @@
  *   1. Asks the API for this node's export, and attaches it as a device.
  *   2. Formats a volume that was never used and holds no data, unless it is a raw device.
  *   3. Records that the volume was used.
- *   4. Mounts its file system, and grows that to the volume's size.
+ *   4. Checks and mounts its file system, and grows that to the volume's size.
  * Each step finds its own result again, so a killed call is continued by its repetition.
  */
 import * as fs from 'node:fs';
+import type { Logger } from '#common';
 import { Failure, isFailure } from '#common/failure';
+import { uriSeenFrom } from '#common/mounts/export-address';
 import type { ExportDevice } from '#common/mounts/export-device';
-import { growFileSystem, mountFileSystem } from '#common/mounts/file-system';
+import { checkFileSystem, growFileSystem, mountFileSystem } from '#common/mounts/file-system';
 import { type FileSystemType, fileSystems, type VolumeCapability } from '../protocol/requests.ts';
 import { usedKey, type VolumeApi } from '../volume-api.ts';
+import { noteDefect } from './defects.ts';
 import { prepareFileSystem } from './formatting.ts';
 import { mountAt, mountsOf, unmount } from './mount-table.ts';
 
@@ -20,6 +23,7 @@ export interface NodeParts {
   readonly nodeId: string;
   /** For a capability that names none. */
   readonly fileSystem: FileSystemType;
+  readonly log: Logger;
 }
 
 export interface Staged {
@@ -39,8 +43,14 @@ export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: V
     if (mountsOf(device.path).length === 0) await device.detach({ force: device.isDead });
     throw error;
   }
-  // A restored or cloned volume may be larger than its source.
-  if (mount !== null && mountAt(path)?.isReadOnly === false) await growFileSystem(device, path);
+  if (mount === null || mountAt(path)?.isReadOnly !== false) return;
+  // A restored or cloned volume may be larger than its source. Its files are usable either way.
+  await growFileSystem(device, path).catch((error: unknown) => {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    const cause = `its file system could not be grown (${error.message})`;
+    parts.log.warn({ volume: volumeId }, cause);
+    noteDefect(device, cause);
+  });
 }
 
 async function takeIntoUse(
@@ -61,6 +71,8 @@ async function takeIntoUse(
   const present = mountAt(path);
   if (present === undefined) {
     fs.mkdirSync(path, { recursive: true, mode: 0o750 });
+    const damage = mountsOf(device.path).length === 0 && (await checkFileSystem(device, type));
+    if (damage) noteDefect(device, `its file system needs a manual e2fsck (${damage})`);
     const options = mount.mountFlags.length > 0 && { options: mount.mountFlags.join() };
     await mountFileSystem(device, path, { type, readOnly: false, ...options });
   } else if (present.device !== device.path) throw occupied(path);
@@ -78,7 +90,8 @@ async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<strin
     throw new Failure('conflict', 'not-published', message);
   }
   const { uri, psk_identity, psk_key, addresses = [] } = own.connection;
-  const source = { uri, psk: `${psk_identity}:${psk_key}`, addresses, readOnly: false };
+  const address = { uri: uriSeenFrom(await api.url(), uri), addresses };
+  const source = { ...address, psk: `${psk_identity}:${psk_key}`, readOnly: false };
   try {
     await device.attach(source);
   } catch (error) {

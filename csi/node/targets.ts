@@ -37,8 +37,12 @@ export async function bindTarget(staged: Staged, target: Target): Promise<void> 
   fs.mkdirSync(isRaw ? dirname(path) : path, { recursive: true, mode: 0o750 });
   if (isRaw) fs.writeFileSync(path, '', { mode: 0o600 });
   if (isReadOnly) await bindReadOnly(staged, path);
-  else await runTool(['mount', '--bind', isRaw ? device : staged.path, path], waiting);
+  else await bind(isRaw ? device : staged.path, path);
 }
+
+/** With `_netdev`, systemd unmounts it before it stops the network. */
+const bind = (source: string, path: string) =>
+  runTool(['mount', '--bind', '-o', '_netdev', source, path], waiting);
 
 /** The temporary mount point of `bindReadOnly`, which remains if the driver is killed. */
 export const readOnlySourceOf = (path: string): string =>
@@ -55,7 +59,7 @@ async function bindReadOnly(staged: Staged, path: string): Promise<void> {
     await runTool(['mount', '--bind', staged.path, source], waiting);
     const options = ['remount', 'bind', 'ro', ...(mountAt(staged.path)?.flags ?? [])];
     await runTool(['mount', '-o', options.join(), source], waiting);
-    await runTool(['mount', '--bind', source, path], waiting);
+    await bind(source, path);
   } finally {
     await removeMountPoint(source);
   }

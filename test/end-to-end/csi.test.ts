@@ -122,6 +122,41 @@ test('a snapshot is restored into a larger volume, which a pod can mount read-on
   expect(blocks * bsize).toBeGreaterThan(2.8 * gib);
 });
 
+test('an ext4 with a recorded error is checked, and its pod starts whether or not it grows', async () => {
+  const id = await publishedVolume('erred');
+  const superblock = async () => {
+    const device = await runOk('nsenter', [
+      ...entry,
+      'findmnt',
+      '-no',
+      'SOURCE',
+      await a.mount(id),
+    ]);
+    return [basename(device.trim()), await runOk('dumpe2fs', ['-h', device.trim()])];
+  };
+  const [device, fresh] = await superblock();
+  expect(fresh).not.toMatch(/orphan_file|metadata_csum_seed/);
+  fs.writeFileSync(`/sys/fs/ext4/${device}/trigger_fs_error`, 'test');
+  await a.unmount(id);
+  await a.call('ControllerExpandVolume', {
+    volumeId: id,
+    capacityRange: { requiredBytes: 2 * gib },
+  });
+  expect((await superblock())[1]).toMatch(/^Filesystem state: +clean$/m);
+  const path = a.pathsOf(id).targetPath;
+  write(seen(path, 'file'), 'written');
+  // The kernel grows ext4 only for a process with CAP_SYS_RESOURCE, which a container may lack.
+  const { usage, volumeCondition } = await a.call('NodeGetVolumeStats', { volumeId: id, path });
+  expect(volumeCondition.message).toMatch(
+    usage[0].total > gib ? 'Connected' : 'could not be grown',
+  );
+  const options = await runOk('nsenter', [...entry, 'findmnt', '--mtab', '-no', 'OPTIONS', path]);
+  expect(options).toContain('_netdev');
+  await a.unmount(id);
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await a.call('DeleteVolume', { volumeId: id });
+});
+
 test('a read-only mount that was interrupted is repeated or undone', async () => {
   const id = await publishedVolume('half-bound');
   const volumeCapability = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_SINGLE_WRITER' } };
@@ -245,7 +280,8 @@ test('a formatting that keeps failing takes no further snapshots, and a renamed 
   const id = await interrupted('failing', 'printf x | dd of=$0 seek=9999 conv=fsync');
   const fresh = await publishedVolume('failing-fresh');
   const failing = join(cloud.data, '../failing-mkfs');
-  const script = '#!/bin/sh\nprintf y | dd of=$2 seek=999 conv=fsync; echo killed >&2; exit 1';
+  const script =
+    '#!/bin/sh\n[ -z $2 ] || printf y | dd of=$2 seek=999 conv=fsync; echo killed >&2; exit 1';
   fs.writeFileSync(failing, script, { mode: 0o755 });
   const formatter = (await runOk('sh', ['-c', 'command -v mkfs.xfs'])).trim();
   await runOk('nsenter', [...entry, 'mount', '--bind', failing, formatter]);

@@ -40,12 +40,15 @@ spec:
           volumeMounts:
             - { name: kubelet, mountPath: {{ $kubelet }}, mountPropagation: Bidirectional }
             - { name: state, mountPath: /run/pileus-csi, mountPropagation: Bidirectional }
+            # mount(8) records `_netdev` there, by which the host's systemd orders a shutdown.
+            - { name: mount-options, mountPath: /run/mount }
             - { name: devices, mountPath: /dev }
             - { name: cgroups, mountPath: /sys/fs/cgroup }
             - { name: login, mountPath: /etc/pileus-csi, readOnly: true }
       volumes:
         - { name: kubelet, hostPath: { path: {{ $kubelet }}, type: Directory } }
         - { name: state, hostPath: { path: /run/pileus-csi, type: DirectoryOrCreate } }
+        - { name: mount-options, hostPath: { path: /run/mount, type: DirectoryOrCreate } }
         - { name: devices, hostPath: { path: /dev } }
         - { name: cgroups, hostPath: { path: /sys/fs/cgroup } }
         - {{- include "csi.login" . | nindent 10 }}
