@@ -51,6 +51,9 @@ export const systemNet: Net = {
       server.listen({ ...address, backlog }, () => {
         server.off('error', refuse);
         noteListener(server, address);
+        const bound = server.address();
+        if ('port' in address && address.port === 0 && typeof bound === 'object' && bound !== null)
+          noteListener(server, { ...address, port: bound.port });
         resolve();
       });
     }),
@@ -79,14 +82,59 @@ export interface ExtraListener {
   close(): void;
 }
 
-/** Also accepts connections on the same port of `host`. */
-export async function acceptAlsoAt(
-  address: Exclude<Address, { readonly path: string }>,
-  host: string,
-): Promise<ExtraListener> {
-  const extra = forwardTo(renderAddress(address));
-  await systemNet.listen(extra.server, { ...address, host });
-  return extra;
+type TcpAddress = Exclude<Address, { readonly path: string }>;
+
+/** By listener: its further ports, and for each further host the function that opens one there. */
+const furtherPorts = new Map<string, Set<number>>();
+const furtherHosts = new Map<string, Set<(port: number) => Promise<void>>>();
+
+/** Also accepts connections on the same ports of `host`. */
+export async function acceptAlsoAt(address: TcpAddress, host: string): Promise<ExtraListener> {
+  const key = renderAddress(address);
+  const extras: ExtraListener[] = [];
+  const hosts = furtherHosts.getOrInsert(key, new Set());
+  const open = async (port: number) => {
+    const extra = forwardTo(key);
+    await systemNet.listen(extra.server, { host, port });
+    if (hosts.has(open)) extras.push(extra);
+    else extra.close();
+  };
+  const end = (how: keyof ExtraListener) => {
+    hosts.delete(open);
+    for (const extra of extras) extra[how]();
+  };
+  hosts.add(open);
+  try {
+    for (const port of [address.port, ...(furtherPorts.get(key) ?? [])]) await open(port);
+  } catch (error) {
+    end('close');
+    throw error;
+  }
+  return { disconnect: () => end('disconnect'), close: () => end('close') };
+}
+
+/** Also accepts connections at `port`, on every host of the listener. */
+export async function acceptAlsoAtPort(
+  net: Net,
+  address: TcpAddress,
+  port: number,
+): Promise<Pick<ExtraListener, 'close'>> {
+  const key = renderAddress(address);
+  const { server } = forwardTo(key);
+  await net.listen(server, { host: address.host, port });
+  const ports = furtherPorts.getOrInsert(key, new Set()).add(port);
+  // Its open connections end with the listener, which lets their requests finish.
+  const close = () => {
+    ports.delete(port);
+    server.close();
+  };
+  try {
+    await Promise.all([...(furtherHosts.get(key) ?? [])].map((open) => open(port)));
+  } catch (error) {
+    close();
+    throw error;
+  }
+  return { close };
 }
 
 /** Reports the connections that this thread's listener accepts, until the result is called. */

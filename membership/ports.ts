@@ -20,6 +20,9 @@ const offsets = {
   iscsi: 17,
 } as const;
 
+/** Websites without a host name have the 400 ports from here on. */
+export const firstSitePortOf = (base: number): number => base + 100;
+
 export type Service = keyof typeof offsets;
 
 export function portOf(base: number, service: Service): number {

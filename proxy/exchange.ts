@@ -27,7 +27,7 @@ export interface Exchange {
   readonly url: string;
   /** The path before `url` if one address serves several APIs, such as `/s3`. */
   readonly prefix?: string | undefined;
-  /** The host name selects the account, so no other account's pages have this origin. */
+  /** The host name or the port selects the account, so no other account has this origin. */
   readonly hasOwnHost?: true;
   /** Lower-case names; values as bytes (latin1). */
   readonly headers: IncomingHttpHeaders;
@@ -39,6 +39,8 @@ export interface Exchange {
   readonly startedMs: number;
   /** The client: the other end of the connection, or the one that a trusted proxy names. */
   readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
+  /** The port at which the connection arrived. */
+  readonly localPort?: number | undefined;
   readonly secure: boolean;
   /** Waits for the request's first turn, or fails `busy`. A further call names a new sender. */
   admit?(arrival: Arrival): Turn | Promise<Turn>;

@@ -24,6 +24,7 @@ import {
 } from '#common';
 import { withoutSchemas } from '#common/http/fastify-options';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
+import { sandboxed } from './api-origin.ts';
 import { countConnections, RequestMemory } from './client-memory.ts';
 import type { Ended, Exchange, Handler, Reply } from './exchange.ts';
 import {
@@ -35,7 +36,6 @@ import { isReencoded, type ParserFailure, reencode, rejectedRequestLine } from '
 import { RequestBody } from './request-body.ts';
 import { sendReply } from './send-reply.ts';
 import type { ProxySettings } from './settings.ts';
-import { sandboxed } from './shared-origin.ts';
 
 export interface RequestLog {
   readonly memory?: MemoryBudget | undefined;
@@ -271,6 +271,7 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       transactionId: transactionId(options, headers['x-trans-id-extra']),
       startedMs: clock.monotonicMs(),
       peer,
+      localPort: channel.socket.localPort,
       secure,
       trace: {},
     };

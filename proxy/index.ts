@@ -35,6 +35,8 @@ export { s3Settings, suspectS3Documents } from './s3/index.ts';
 export { defaultEncryptionOf } from './s3/sse.ts';
 export * from './server.ts';
 export * from './settings.ts';
+export { isWithoutAddress, SiteSlots } from './sites/site-slots.ts';
+export { labelOf, siteUrls } from './sites/site-urls.ts';
 export { mayReadObject, type ObjectReader, swiftSettings } from './swift/index.ts';
 export { queueExpiry } from './swift/objects/expirer.ts';
 export { type Traffic, type TrafficByContainer, TrafficCounts } from './traffic.ts';

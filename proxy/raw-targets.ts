@@ -127,6 +127,10 @@ export class ReencodedSocket extends Duplex {
     this.end(() => this.destroy());
   }
 
+  get localPort(): number | undefined {
+    return this.socket.localPort;
+  }
+
   get remoteAddress(): string | undefined {
     return this.socket.remoteAddress;
   }

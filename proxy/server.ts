@@ -38,12 +38,15 @@ import {
 } from './s3/index.ts';
 import type { ForeignStores } from './s3/replication/foreign-stores.ts';
 import type { ProxySettings } from './settings.ts';
+import { SiteOrigins } from './sites/site-origins.ts';
 import { withDeletionNotes } from './swift/containers/synced-writes.ts';
 import { createSwiftHandler, type SwiftSettings, startSwiftJobs } from './swift/index.ts';
 import { counted, type TrafficCounts } from './traffic.ts';
 
 export interface ObjectListenerOptions {
   readonly address: Address;
+  /** Without it, websites have only host names. */
+  readonly firstSitePort?: number | undefined;
   readonly objects: ObjectService;
   readonly authenticator: Authenticator;
   readonly clock: Clock;
@@ -115,8 +118,14 @@ export async function createSwiftServer(options: SwiftListenerOptions): Promise<
   const listener = await openListener(options, {
     name: 'swift',
     refuse,
-    create: (authenticator) =>
-      createSwiftHandler({ ...options, objects, authenticator, threads: options.workers?.threads }),
+    create: (authenticator, sites) =>
+      createSwiftHandler({
+        ...options,
+        objects,
+        authenticator,
+        sites,
+        threads: options.workers?.threads,
+      }),
   });
   const work = isMainThread(options) ? startSwiftJobs(options, options.random) : undefined;
   return {
@@ -153,13 +162,18 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
   const server = await openListener(options, {
     name: 's3',
     refuse: createS3Refusal(random),
-    create: async (authenticator) => {
+    create: async (authenticator, sites) => {
       const { secret, sessionKey, iamChanges: changes } = options;
       const { records, invalidations } = objects;
       invalidations.follow(({ isIam }) => isIam && accounts?.forget());
       const parts = { authenticator, records, invalidations, sessionKey, clock, random, changes };
       accounts = secret && new Accounts({ ...parts, secret, rules: accessRules });
-      const handler = createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
+      const handler = createS3Handler({
+        ...s3,
+        authenticator,
+        sites,
+        ...(accounts && { accounts }),
+      });
       await options.prepare?.(handler);
       return handler;
     },
@@ -198,9 +212,9 @@ function notifyingStored({ stored }: ObjectListenerOptions, handler: Handler): H
 }
 
 interface Dialect {
-  readonly name: string;
+  readonly name: 's3' | 'swift';
   readonly refuse: (status: number, reason: string) => Promise<Reply>;
-  readonly create: (authenticator: Authenticator) => Handler | Promise<Handler>;
+  readonly create: (authenticator: Authenticator, sites: SiteOrigins) => Handler | Promise<Handler>;
 }
 
 async function openListener(
@@ -213,9 +227,10 @@ async function openListener(
   const admission =
     options.admission ??
     createAdmission(options.objects, { ...options, threads: workers?.threads });
+  const sites = new SiteOrigins(name, options);
   const pipeline = createPipeline(
     { ...options, dialect: name, refuse, admission },
-    await dialect.create(authenticator),
+    await dialect.create(authenticator, sites),
   );
   const observed = notifyingStored(options, pipeline);
   const handler = traffic === undefined ? observed : counted(traffic, observed);
@@ -226,10 +241,12 @@ async function openListener(
     { ...options, balance, handler, refuse, idleness, ended },
     address,
   );
+  sites.start(server.port, isMainThread(options));
   return {
     ...server,
     admission,
     close: async () => {
+      await sites.close();
       await server.close();
       authenticator.close();
     },

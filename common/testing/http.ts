@@ -3,6 +3,8 @@
  * closed by the server while the test's thread is busy, and the next request on it then fails.
  * Requests still ask for keep-alive, as those of real clients do.
  */
+import { lookup } from 'node:dns';
+import type { LookupFunction } from 'node:net';
 import { Client, Dispatcher, Dispatcher1Wrapper, request as undiciRequest } from 'undici';
 
 class ConnectionPerRequest extends Dispatcher {
@@ -22,10 +24,15 @@ class ConnectionPerRequest extends Dispatcher {
   }
 }
 
+/** Browsers resolve names below `localhost` themselves, and not every system does. */
+const lookUpAsBrowser: LookupFunction = (name, options, found) =>
+  lookup(name.endsWith('.localhost') ? '127.0.0.1' : name, options, found);
+
 /** A `dispatcher` for tests that need a CA or a socket path. It has no timeout of its own. */
 export const connectWith = (connect: Client.Options['connect'] = {}): Dispatcher =>
   new ConnectionPerRequest({
-    connect: typeof connect === 'function' ? connect : { timeout: 0, ...connect },
+    connect:
+      typeof connect === 'function' ? connect : { timeout: 0, lookup: lookUpAsBrowser, ...connect },
     headersTimeout: 0,
     bodyTimeout: 0,
     allowH2: false,

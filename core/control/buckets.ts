@@ -68,9 +68,11 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
   }),
   route.get('/v1/buckets/:name/public-access', {
     policy: 'bucket_public:get',
-    handle: async (request) => ({
-      body: { public_access: await call('bucket-public-show', bucketOf(request)) },
-    }),
+    handle: async (request) => {
+      const endpoint = request.query.get('endpoint');
+      const args = { ...bucketOf(request), ...(endpoint !== null && { endpoint }) };
+      return { body: { public_access: await call('bucket-public-show', args) } };
+    },
   }),
   route.put('/v1/buckets/:name/public-access', {
     policy: 'bucket_public:set',

@@ -28,7 +28,7 @@ const included = new Map([
   [fenceTable, /^/],
   ['object-key', /^/],
   ['object-duty', /^(?!note |recode$|region-)/],
-  ['dialect-record', /^(iam-(?!change )|swift synced-container$)/],
+  ['dialect-record', /^(iam-(?!change )|swift synced-container$|site-port $)/],
 ]);
 
 const header = 'pileus-settings 1 ';

@@ -212,11 +212,11 @@ test('public access, grants and the website of a bucket end with its project', a
   const body = `<WebsiteConfiguration>${redirect}</WebsiteConfiguration>`;
   await s3('PUT', '/closing?website', { body });
   const anonymous = async (method: string, path: string) =>
-    (await fetch(`${world.endpoint}${path}`, { method, redirect: 'manual' })).status;
+    (await fetch(new URL(path, world.endpoint), { method, redirect: 'manual' })).status;
   const tried = async () => [
     await anonymous('HEAD', '/closing/o'),
     await anonymous('PUT', '/closing/new'),
-    await anonymous('HEAD', '/~closing/'),
+    await anonymous('HEAD', `//closing.web.localhost:${world.port}/`),
     await s3('GET', '/closing/o', as('ron')),
     (await swift('HEAD', '/closing/o', '')).status,
     (await swift('HEAD', '/closing/o', 'ron')).status,

@@ -8,26 +8,20 @@
  */
 
 import { hash } from 'node:crypto';
-import {
-  type Clock,
-  type CounterSeries,
-  Counts,
-  type Logger,
-  type Metrics,
-  type Random,
-  randomHex,
-} from '#common';
+import { type Clock, type Logger, type Metrics, type Random, randomHex } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import type { BodySource, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
 import { freeTurn } from '../admission/turn.ts';
 import type { Authenticator } from '../authenticator.ts';
 import { type Exchange, type Handler, singleChunk } from '../exchange.ts';
-import { asSharedSite, sitePreflight } from '../shared-origin.ts';
+import { SiteOrigins } from '../sites/site-origins.ts';
+import { localDomains } from '../sites/site-urls.ts';
 import { directoryOf } from './access/check-principals.ts';
 import type { AccessLog } from './access-log.ts';
 import { auditEntryOf, mayBeAudited } from './audit.ts';
 import type { DispatchServices } from './context.ts';
+import { countOperations } from './count-operations.ts';
 import { website } from './dispatch/object-routes.ts';
 import type { Accounts } from './iam/accounts.ts';
 import { KeyUses } from './iam/key-uses.ts';
@@ -66,6 +60,13 @@ import { isMethodRefusal, methodNotAllowed, refuseMisplaced } from './request/mi
 import { decodePercent, parseQuery } from './request/query.ts';
 import type { RequestTrace, S3Reply, S3Request } from './request/request.ts';
 import { type RequestHead, readHead, withoutEmptyOptions } from './request/request-head.ts';
+import {
+  bucketAtSlot,
+  isSitePath,
+  redirectFormerLink,
+  redirectToSite,
+  type SiteParts,
+} from './request/site-visit.ts';
 import { controlRoutes } from './routes.ts';
 import type { S3Settings } from './settings.ts';
 import { type AuthenticateOptions, authenticate } from './sigv4/authenticate.ts';
@@ -89,6 +90,8 @@ export interface S3Options {
   readonly notifier?: Notifier;
   /** Without it, IAM and STS are disabled. */
   readonly accounts?: Accounts;
+  /** Without it, websites have only host names. */
+  readonly sites?: SiteOrigins;
   readonly version?: string;
   readonly accessLog?: AccessLog;
   readonly audit?: AuditSink | undefined;
@@ -143,9 +146,11 @@ export function createS3Handler(options: S3Options): Handler {
         ? { id: query.id, displayName: '' }
         : await authenticator.findOwner(query),
   };
-  const count = countOperations(options);
+  const count = countOperations(options.metrics);
   const health = createHealthProbe(objects, clock);
-  const websites = settings.websiteDomains;
+  const websites = [...settings.websiteDomains, localDomains.s3];
+  const sites = options.sites ?? new SiteOrigins('s3', { objects, clock, log: options.log });
+  const siteParts = { objects, sites, domains: settings.websiteDomains };
   // Identifies this process in its responses.
   const hostId = random.bytes(24).toString('base64');
   return async (exchange) => {
@@ -165,6 +170,7 @@ export function createS3Handler(options: S3Options): Handler {
       reply = await serve(exchange, {
         baseDomains,
         websites,
+        siteParts,
         health,
         proving,
         services,
@@ -202,7 +208,7 @@ export function createS3Handler(options: S3Options): Handler {
     }
     const cors =
       exchange.headers.origin !== undefined
-        ? await crossOrigin(exchange, progress.bucket, services)
+        ? await crossOrigin(exchange, progress, services)
         : undefined;
     const headers = { 'x-amz-id-2': hostId, 'x-amz-request-id': requestId };
     if (settings.followsMinio) addSpelt(headers, minioHeaders);
@@ -242,6 +248,7 @@ interface Progress {
   request?: S3Request;
   /** The addressed bucket, for the headers that every response gets. */
   bucket?: string;
+  isSite?: true;
   /** The request is for the S3 Control API, whose errors have another format. */
   isControl?: true;
   admin?: AdminRoute;
@@ -252,6 +259,7 @@ interface Progress {
 interface Serving {
   readonly baseDomains: readonly string[];
   readonly websites: readonly string[];
+  readonly siteParts: SiteParts;
   readonly health: HealthProbe;
   readonly proving: AuthenticateOptions;
   readonly services: DispatchServices;
@@ -266,24 +274,25 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   // Signatures cover the full path, but the bucket and key follow the prefix.
   const sent = readHead(method, `${prefix}${url}`, rawHeaders);
   const inside = prefix === '' ? sent : readHead(method, url, rawHeaders);
+  const slot = serving.siteParts.sites.slotAt(exchange);
+  if (slot !== undefined) serving.progress.isSite = true;
+  const site =
+    slot === undefined
+      ? virtualBucket(inside.headers.get('host') ?? '', serving.websites)
+      : await bucketAtSlot(slot, serving.siteParts);
+  if (site !== undefined) return await visitSite(exchange, inside, { serving, site, base: '' });
   const isControl = isControlRequest(inside);
   if (isControl) serving.progress.isControl = true;
   const address = isControl ? controlAddress(inside) : addressOf(inside, serving.baseDomains);
-  const site = virtualBucket(inside.headers.get('host') ?? '', serving.websites);
-  if (site !== undefined) return await visitSite(exchange, inside, { serving, site, base: '' });
   if (isSitePath(inside, address)) {
     const base = `/${inside.path.split('/', 2)[1]}`;
-    if (inside.path === base) return { status: 302, headers: { location: `${prefix}${base}/` } };
-    if (method === 'OPTIONS' && inside.headers.get('origin') === 'null') return sitePreflight;
-    const visit = { serving, site: address.bucket.slice(1), base };
-    const reply = await visitSite(exchange, inside, visit);
-    return asSharedSite(reply, serving.progress.trace.container?.system);
+    return await visitSite(exchange, inside, { serving, site: address.bucket.slice(1), base });
   }
   if (address.bucket !== '') serving.progress.bucket = address.bucket;
   const query = parseQuery(sent.query);
   if (sent.method === 'OPTIONS') {
     serving.progress.trace.operation = 'CorsPreflight';
-    return await preflight(sent, address.bucket, serving.services);
+    return await preflight(sent, serving.progress, serving.services);
   }
   if (isHealthProbe(inside, address, query)) {
     serving.progress.trace.operation = 'HealthProbe';
@@ -399,16 +408,10 @@ function requestOf(
   };
 }
 
-/** `/~BUCKET/` serves a website without a domain. A signed request means a container's name. */
-function isSitePath({ headers, path, query }: RequestHead, { bucket }: S3Address): boolean {
-  if (!bucket.startsWith('~') || !/^\/(~|%7e)./i.test(path)) return false;
-  return !headers.has('authorization') && !headers.has('x-auth-token') && !/Signature=/.test(query);
-}
-
 interface Visit {
   readonly serving: Serving;
   readonly site: string;
-  /** The part of the path before the key. */
+  /** The part of the path before the key. Empty at the site's own origin. */
   readonly base: string;
 }
 
@@ -416,19 +419,25 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
   const { serving, site, base } = visit;
   serving.progress.trace.operation = 'Website';
   serving.progress.bucket = site;
+  serving.progress.isSite = true;
   const turn =
     (await exchange.admit?.({ caller: undefined, bucket: site, hasKey: true })) ?? freeTurn;
   const key = checkedKey(decodePercent(head.path.slice(base.length + 1)));
   serving.progress.trace.bucket = site;
   serving.progress.trace.object = key;
+  if (head.method === 'OPTIONS') return await preflight(head, serving.progress, serving.services);
+  const moved =
+    base === ''
+      ? redirectFormerLink(exchange, site)
+      : await redirectToSite(exchange, site, serving.siteParts);
+  if (moved !== undefined) return moved;
   const anonymous = {
     caller: undefined,
     payload: { kind: 'unsigned' },
     signature: undefined,
   } as const;
   const claims = { head, query: new Map<string, string>(), bucket: site, key, turn, ...anonymous };
-  const request = requestOf(exchange, serving, claims);
-  return await website.run({ ...request, prefix: request.prefix + base }, serving.services);
+  return await website.run(requestOf(exchange, serving, claims), serving.services);
 }
 
 function operationOf(head: RequestHead, address: S3Address, query: ReadonlyMap<string, string>) {
@@ -471,23 +480,4 @@ function refuse(
   const resource = question < 0 ? exchange.url : exchange.url.slice(0, question);
   const body = errorDocument(rendered, { resource, ...ids });
   return { status: rendered.status, headers, body };
-}
-
-function countOperations({ metrics }: S3Options): (operation: string, status: number) => void {
-  const counter = new Counts({
-    name: 'pileus_s3_requests_total',
-    help: 'S3 requests by operation and status.',
-    type: 'counter',
-    registry: metrics,
-  });
-  // Cached by operation and status, because looking up a label set costs more than counting.
-  const counted = new Map<string, Map<number, CounterSeries>>();
-  return (operation, status) => {
-    let line = counted.get(operation)?.get(status);
-    if (line === undefined) {
-      line = counter.line({ operation, status: String(status) });
-      counted.set(operation, new Map(counted.get(operation)).set(status, line));
-    }
-    line.value++;
-  };
 }

@@ -15,6 +15,7 @@ import { composeStages } from './pipeline.ts';
 import { refusal, renderFailure, textReply } from './refusal.ts';
 import { dispatch } from './routes.ts';
 import { createServiceEndpoints } from './service-endpoints.ts';
+import { atSiteOrigins } from './site-origin.ts';
 import { parsePath, parseQuery, type Query } from './swift-path.ts';
 import { headerOf, type SwiftServices } from './swift-request.ts';
 
@@ -44,6 +45,7 @@ export type SwiftHandlerOptions = Pick<
   | 'threads'
   | 'isPaused'
   | 'audit'
+  | 'sites'
 >;
 
 function servicesOf(options: SwiftHandlerOptions): SwiftServices {
@@ -142,7 +144,8 @@ function createServe(services: SwiftServices): Handler {
     if (!isOwner(caller, path.account)) await loadAccountRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });
   };
-  return byHostName === undefined ? serve : (exchange) => byHostName(exchange, serve);
+  const atApi: Handler = byHostName ? (exchange) => byHostName(exchange, serve) : serve;
+  return atSiteOrigins(services, serve, atApi);
 }
 
 function operationOf(method: string, query: Query): string | undefined {

@@ -40,9 +40,14 @@ export function createHostNames(
     const path = remap(name, domains, services);
     if (path === 'bad') return textReply(400, 'Bad domain in host header', plain);
     if (path === undefined) return await next(exchange);
-    const reply = await next({ ...exchange, url: `${path}${exchange.url}`, hasOwnHost: true });
-    return withClientPath(reply, path);
+    return await serveBelow(path, exchange, next);
   };
+}
+
+/** Serves a request whose origin stands for `path`. */
+export async function serveBelow(path: string, exchange: Exchange, next: Handler): Promise<Reply> {
+  const reply = await next({ ...exchange, url: `${path}${exchange.url}`, hasOwnHost: true });
+  return withClientPath(reply, path);
 }
 
 /** Redirects must use the path that the client requested. */
@@ -57,7 +62,7 @@ function isBelow(name: string, domains: readonly string[]): boolean {
 }
 
 /** `/v1/account[/container]`; `bad` for too many labels; undefined if the name does not map. */
-function remap(
+export function remap(
   name: string,
   domains: readonly string[],
   { swift, rules }: SwiftServices,

@@ -13,6 +13,7 @@ import { freeTurn, type Turn } from '../admission/turn.ts';
 import type { Authenticator } from '../authenticator.ts';
 import type { Exchange, Reply } from '../exchange.ts';
 import type { ProxySettings } from '../settings.ts';
+import type { SiteOrigins } from '../sites/site-origins.ts';
 import type { StoragePolicies } from './containers/storage-policies.ts';
 import type { SwiftSettings } from './settings.ts';
 import type { Query, SwiftPath } from './swift-path.ts';
@@ -23,6 +24,8 @@ export interface SwiftServices {
   /** While true, another API node deletes expired objects and deleted accounts. */
   readonly isPaused?: (() => boolean) | undefined;
   readonly audit?: AuditSink | undefined;
+  /** Absent without a listener. */
+  readonly sites?: SiteOrigins | undefined;
   readonly objects: ObjectService;
   readonly authenticator: Authenticator;
   readonly clock: Clock;

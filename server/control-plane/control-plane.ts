@@ -16,12 +16,7 @@ import { about, joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { version } from '#membership/version';
 import { accountOf } from '#proxy/authenticator';
-import {
-  catalogAt,
-  catalogOriginOf,
-  publishedEndpoints,
-  websiteUrls,
-} from '../interfaces/endpoints.ts';
+import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
 import type {
   ControlCalls,
   ControlPlane,
@@ -41,6 +36,7 @@ import { operationCalls } from './calls/operation-calls.ts';
 import { quotaCalls } from './calls/quota-calls.ts';
 import { tenantCalls } from './calls/tenant-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
+import { websiteUrls } from './calls/website-urls.ts';
 import { type ControlCore, openControlCore } from './core.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
@@ -187,7 +183,8 @@ export async function openServices(
     ...withIamUsers({ identity, admin, objects }, userCalls(identity, access, admin)),
     ...bucketCalls(
       { identity, admin, objects, storedAccounts: () => data.storedAccounts() },
-      (bucket) => websiteUrls(access.endpoints.s3, context.settings.s3, bucket),
+      (bucket, endpoint = access.endpoints.s3) =>
+        websiteUrls({ baseAddress, settings: context.settings, objects }, bucket, endpoint),
     ),
     ...accessCalls({ identity, admin, objects }),
     ...quotaCalls({ identity, quotas: core.quotas, objects }),

@@ -148,13 +148,3 @@ function fullCatalog(api: string): readonly CatalogEntry[] {
     },
   ];
 }
-
-/** Where a bucket's website is served. Only a name in lower case can be a host name. */
-export function websiteUrls(endpoint: string, s3: Settings['s3'], bucket: string): string[] {
-  const { protocol, port } = new URL(endpoint);
-  const domains = /^[a-z0-9.-]+$/.test(bucket) ? s3.websiteDomains : [];
-  return [
-    `${endpoint}/~${encodeURIComponent(bucket)}/`,
-    ...domains.map((domain) => `${protocol}//${bucket}.${domain}${port && `:${port}`}/`),
-  ];
-}

@@ -23,6 +23,7 @@ import {
   iamUserAdmin,
   mayReadObject,
   type ObjectReader,
+  SiteSlots,
 } from '#proxy';
 import type { Code, Rows, Tables } from '#quorum';
 import { auditOutboxRows } from './audit-rows.ts';
@@ -66,6 +67,7 @@ export function objectCalls(
     authorize: controlAuthorizer({ ...rules, objects: service }),
     buckets: bucketAdmin(service, rules),
     settings: bucketSettings(service, { ...rules, records: service.records }),
+    sites: methodsOf(new SiteSlots(service, rules.clock), ['ensure']),
     restores: bucketRestores(service, rules.clock),
     iamUsers: iamUserAdmin({ ...rules, records: service.records, invalidations }),
     access: bucketAccess({ ...rules, objects: service }),

@@ -12,7 +12,7 @@ import { secretFilePath } from '#membership/folder/secret-files';
 import { admitsOnly, compressingRelease } from '#membership/map-release';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
-import { type BaseAddress, movedAddressOf } from '#membership/ports';
+import { type BaseAddress, firstSitePortOf, movedAddressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { version } from '#membership/version';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
@@ -150,6 +150,7 @@ export async function listenForObjects(
     audit,
     ...(tls && { tls }),
     address: movedAddressOf(baseAddress, service, settings.api),
+    firstSitePort: firstSitePortOf(baseAddress.portBase),
     workers: workers && { threads: workers.threads, balance: workers.balances.http },
     net,
     proxies: trustedProxiesOf(settings.api),

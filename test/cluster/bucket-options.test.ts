@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { inParallel } from '#common';
-import { fetch } from '#common/testing/http';
+import { fetch, request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { pileus, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
@@ -116,26 +116,35 @@ test('a restore fails if the versions of its time are gone', async () => {
   expect([code, stdout]).toEqual([1, expect.stringContaining('Nothing can be restored')]);
 });
 
-test('a website is served below its path, with redirects that stay there', async () => {
+test('a website is served at the address that the command prints', async () => {
   await bucket('create site --website on');
   for (const key of ['index.html', 'docs/index.html', '404.html'])
     await send('PUT', `/site/${key}`, key);
   await send('PUT', '/site/old', '', { 'x-amz-website-redirect-location': '/docs/' });
+  const [own] = (await json('bucket show site')).website_urls;
   const visit = async (path: string) => {
-    const reply = await fetch(cloud.info.endpoints.s3 + path, { redirect: 'manual' });
+    const base = /^\/~?site\b/.test(path) ? cloud.info.endpoints.s3 : own;
+    const reply = await fetch(new URL(path, base), { redirect: 'manual' });
     return `${reply.status} ${reply.headers.get('location') ?? (await reply.text())}`;
   };
-  const paths = ['', '/', '/docs', '/docs/', '/old', '/missing'];
-  expect(await Promise.all(paths.map((path) => visit(`/~site${path}`)))).toEqual([
-    ...['302 /~site/', '200 index.html', '302 /~site/docs/', '200 docs/index.html'],
-    ...['301 /~site/docs/', '404 404.html'],
+  const paths = ['/~site', '/', '/docs', '/docs/', '/old', '/missing'];
+  expect(await Promise.all(paths.map(visit))).toEqual([
+    ...[`302 ${own}`, '200 index.html', '302 /docs/', '200 docs/index.html'],
+    ...['301 /docs/', '404 404.html'],
   ]);
-  await send('PUT', '/site/page', 'page', { 'content-type': 'text/html' });
-  const { headers } = await fetch(`${cloud.info.endpoints.s3}/~site/page`);
-  expect(headers.get('content-security-policy')).toMatch(/^sandbox (?!.*same-origin)/);
-  expect(headers.get('access-control-allow-origin')).toBe('*');
+  // Every worker sends a visitor by address to the same port, and serves the site there.
+  const headers = { host: new URL(cloud.info.endpoints.s3).host.replace('.0.1:', '.0.2:') };
+  const ports = new Set<string>();
+  for (let round = 0; round < 6; round++) {
+    const moved = await request(`${cloud.info.endpoints.s3}/~site/`, { headers });
+    const { port } = new URL(String(moved.headers.location));
+    await moved.body.dump();
+    ports.add(port);
+    expect(await visit(`//127.0.0.1:${port}/`)).toBe('200 index.html');
+  }
+  expect(ports.size).toBe(1);
   await bucket('public site off');
-  expect(await visit('/~site/')).toMatch(/^403 .*AccessDenied/);
+  expect(await visit('/')).toMatch(/^403 .*AccessDenied/);
   await bucket('set site --website on');
   await bucket('set site --website off');
   expect(await visit('/~site/')).toMatch(/^404 .*NoSuchWebsiteConfiguration/);

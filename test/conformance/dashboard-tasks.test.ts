@@ -75,7 +75,9 @@ test('a static site', async () => {
     await submit();
   });
   expect(clicks).toBe(5);
-  const address = String(await person.page.getByRole('link', { name: /~shop/ }).textContent());
+  const address = String(
+    await person.page.getByRole('link', { name: /shop\.web\.localhost/ }).textContent(),
+  );
   expect(await (await fetch(address)).text()).toBe('welcome');
   await checkPage(person, 'access');
   await person.button('Unpublish and make private').click();

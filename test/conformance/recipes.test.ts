@@ -64,7 +64,7 @@ const pages: Readonly<Record<string, Page>> = {
   },
   'recipes/share-file': { prints: [/(The annual report.*){2}/s] },
   'recipes/website': {
-    after: 'curl -s -o /dev/null -w "status %{http_code}" $AWS_ENDPOINT_URL/~blog/missing',
+    after: 'curl -sL -o /dev/null -w "status %{http_code}" $AWS_ENDPOINT_URL/~blog/missing',
     prints: ['<h1>Welcome</h1>', 'http://blog.web.localhost:', 'status 404'],
   },
   'recipes/cors': { prints: [/access-control-allow-origin: https:..app.example.org/i] },
@@ -116,7 +116,7 @@ const pages: Readonly<Record<string, Page>> = {
     prints: ['shop-app'],
   },
   'recipes/tls': {
-    after: `${siteByName} && curl -fsS --cacert data/ca.pem $AWS_ENDPOINT_URL/~blog/`,
+    after: `${siteByName} && curl -fsSL --noproxy '*' --cacert data/ca.pem $AWS_ENDPOINT_URL/~blog/`,
     prints: [/^S3 +https:/m, /(<h1>Welcome<.*){2}/s],
   },
 };

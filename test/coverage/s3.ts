@@ -41,7 +41,7 @@ const notes: Readonly<Record<string, string>> = {
     'targets are those of the setting `s3.notificationTargets`; EventBridge is refused',
   PutBucketRequestPayment: '`Requester` is refused',
   PutBucketVersioning: "MinIO's excluded prefixes work; MFA delete is refused",
-  PutBucketWebsite: 'served under the setting `s3.websiteDomains`',
+  PutBucketWebsite: 'served at an origin of its own',
   PutObject:
     'storage classes are those of the setting `s3.storageClasses`; `x-amz-write-offset-bytes` is refused',
   RenameObject: 'directory buckets only',

@@ -185,6 +185,9 @@ request-log:
 audit-outbox:
   test: common/audit/audit-outbox.test.ts
   1: common/audit/golden/outbox-row-1.json
+site-ports:
+  test: proxy/sites/site-slots.test.ts
+  1: proxy/sites/golden/site-ports-1.json
 bucket-restore:
   test: objects/restore/restore-job.test.ts
   1: objects/restore/golden/restore-task-1.json

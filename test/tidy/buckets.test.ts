@@ -22,10 +22,11 @@ test('no job of the object service or its APIs has a walk of its own', () => {
     'objects/walker/bucket-walker.ts',
     // It visits accounts and roles too, and reads one row of a bucket and none of its objects.
     'proxy/access/names/bind-stored.ts',
-    // These three visit no buckets.
+    // These four visit no buckets.
     'proxy/s3/iam/regions/peer-sender.ts',
     'proxy/s3/iam/regions/shared-iam.ts',
     'proxy/s3/notify/create-notifier.ts',
+    'proxy/sites/site-origins.ts',
     // Container sync waits for other clusters, and the expirer follows a queue of objects.
     'proxy/swift/containers/sync-job.ts',
     'proxy/swift/objects/expirer.ts',

@@ -50,7 +50,7 @@ export interface BucketDetails extends BucketSummary {
   readonly lifecycle_rules?: number;
   readonly encryption?: string | null;
   readonly cors_origins?: readonly string[];
-  /** The addresses of its website. The first needs no DNS record. */
+  /** The addresses of its website. `/~BUCKET/` redirects to the first. */
   readonly website_urls?: readonly string[];
 }
 
@@ -191,7 +191,10 @@ export const storageCallTable = {
   'bucket-restore-show': takes(bucketFor).returns<RestoreStatus | null>(),
   'bucket-restore-cancel': takes(bucketFor).returns<RestoreStatus | null>(),
   'bucket-public': takes({ ...bucketFor, access }).returns<BucketDetails>(),
-  'bucket-public-show': takes(bucketFor).returns<PublicState>(),
+  'bucket-public-show': takes({
+    ...bucketFor,
+    endpoint: optional(Type.String({ maxLength: 1_024 })),
+  }).returns<PublicState & Pick<BucketDetails, 'website_urls'>>(),
   'bucket-website': takes({ ...bucketFor, isOn: Type.Boolean() }).returns<PublicState>(),
   'bucket-links-end': takes(bucketFor).returns<PublicState>(),
   'bucket-grant': takes({ ...bucket, user: name, readOnly: flag }).returns<BucketDetails>(),

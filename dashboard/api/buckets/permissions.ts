@@ -40,6 +40,13 @@ const ask = <T = { public_access: BucketAccess }>(bucket: string, what: string, 
 export const accessOf = async (bucket: string): Promise<BucketAccess> =>
   (await ask(bucket, 'public-access')).public_access;
 
+/** For a browser that reaches S3 at `endpoint`. */
+export async function websiteUrlOf(bucket: string, endpoint: string): Promise<string | undefined> {
+  type Answer = { public_access: { website_urls?: string[] } };
+  const what = `public-access?${new URLSearchParams({ endpoint })}`;
+  return (await ask<Answer>(bucket, what)).public_access.website_urls?.[0];
+}
+
 async function changeAccess(bucket: string, what: string, body: object, isClosing: boolean) {
   const { public_access } = await ask(bucket, what, { method: 'PUT', body });
   accessChanges.value++;

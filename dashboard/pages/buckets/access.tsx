@@ -20,6 +20,7 @@ import {
   setPublicAccessBlock,
   setSwiftAcls,
   setWebsite,
+  websiteUrlOf,
 } from '../../api/buckets/permissions.ts';
 import { currentSession, may } from '../../api/session.ts';
 import { Button } from '../../components/button.tsx';
@@ -136,7 +137,6 @@ function EndLinks({ bucket }: BucketProps) {
 }
 
 function Website({ bucket, access: { level, is_website: isServed } }: AccessProps) {
-  const address = `${currentSession.value?.s3.endpoint}/~${encodeURIComponent(bucket)}/`;
   const publish = () =>
     confirmAction(
       p.buckets.publish,
@@ -155,13 +155,20 @@ function Website({ bucket, access: { level, is_website: isServed } }: AccessProp
         </Button>
       }
     >
-      {isServed && (
-        <a href={address} target="_blank" rel="noopener">
-          {address}
-        </a>
-      )}
+      {isServed && <SiteLink bucket={bucket} />}
       {isServed && level !== 'read' && level !== 'list' && <LimitedSite bucket={bucket} />}
     </Card>
+  );
+}
+
+function SiteLink({ bucket }: BucketProps) {
+  const endpoint = currentSession.value?.s3.endpoint ?? '';
+  const [address, source] = useLoaded(bucket, () => websiteUrlOf(bucket, endpoint));
+  if (address === undefined) return <LoadProblem of={source} />;
+  return (
+    <a href={address} target="_blank" rel="noopener">
+      {address}
+    </a>
   );
 }
 

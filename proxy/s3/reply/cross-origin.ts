@@ -15,10 +15,15 @@ import type { RequestHead } from '../request/request-head.ts';
 import { emptyReply } from './reply.ts';
 import { S3Failure } from './s3-failure.ts';
 
+interface Addressed {
+  readonly bucket?: string;
+  readonly isSite?: true;
+}
+
 /** `OPTIONS` is unsigned, and reveals only the CORS rules. */
 export async function preflight(
   { headers }: RequestHead,
-  bucket: string,
+  addressed: Addressed,
   services: DispatchServices,
 ): Promise<S3Reply> {
   const origin = headers.get('origin');
@@ -34,7 +39,7 @@ export async function preflight(
   const requested = headers.get('access-control-request-headers') ?? '';
   const names = requested.split(',').map((name) => name.trim().toLowerCase());
   const question = { origin, method, headers: names.filter((name) => name !== '') };
-  const rules = (await rulesOf(bucket, services)) ?? defaultRules(origin, services);
+  const rules = await rulesFor(origin, addressed, services);
   const rule = rules === undefined ? undefined : findCorsRule(rules, question);
   if (rule === undefined)
     throw new S3Failure('AccessForbidden', {
@@ -49,19 +54,24 @@ export async function preflight(
 
 export async function crossOrigin(
   exchange: Exchange,
-  bucket: string | undefined,
+  addressed: Addressed,
   services: DispatchServices,
 ): Promise<Record<string, string>> {
   const { origin } = exchange.headers;
   if (origin === undefined || exchange.method === 'OPTIONS') return {};
-  const own = bucket === undefined ? undefined : await rulesOf(bucket, services);
-  const rules = own ?? defaultRules(origin, services);
+  const rules = await rulesFor(origin, addressed, services);
   if (rules === undefined) return {};
   // This header overrides the method, as in a preflight request.
   const requested = exchange.headers['access-control-request-method'];
   const question = { origin, method: requested ?? exchange.method, headers: [] };
   const rule = findCorsRule(rules, question);
   return rule === undefined ? {} : corsHeaders(rule, question);
+}
+
+/** A website has only the rules of its owner. */
+async function rulesFor(origin: string, { bucket, isSite }: Addressed, services: DispatchServices) {
+  const own = bucket === undefined ? undefined : await rulesOf(bucket, services);
+  return own ?? (isSite ? undefined : defaultRules(origin, services));
 }
 
 /** Browsers take `*` for a name in the response to a request with credentials. */

@@ -7,6 +7,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  systemNet,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import { type Overrides, settingsWith } from '#common/testing/settings';
@@ -95,6 +96,7 @@ export interface S3TestServerOptions {
   /** Instead of `S3TestServer.cluster`. */
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
+  readonly firstSitePort?: number;
   readonly foreignStores?: ForeignStores;
   readonly importHost?: ImportHost;
   readonly log?: Logger;
@@ -110,7 +112,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const random = options.random ?? seededRandom(7);
   const settings: ProxySettings = settingsWith(proxySettings, options.proxy);
   const cluster = createMemoryCluster(seededRandom(1), systemClock);
-  const { requests } = options;
+  const { requests, firstSitePort } = options;
   const shared = { clock: systemClock, log: options.log ?? silentLogger, random, requests };
   const { audit, importHost } = options;
   const authenticator = { ...testAuthenticator, ...options.authenticator };
@@ -128,6 +130,8 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const traffic = new TrafficCounts();
   const server = await createS3Server({
     address: { host: '127.0.0.1', port: 0 },
+    firstSitePort,
+    net: systemNet,
     objects,
     traffic,
     isNodeOnly,
@@ -146,6 +150,8 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const swift = await createSwiftServer({
     admission: server.admission,
     address: { host: '127.0.0.1', port: 0 },
+    firstSitePort,
+    net: systemNet,
     objects,
     traffic,
     authenticator,

@@ -37,12 +37,14 @@ describe('static sites', () => {
     }
   });
 
-  test('pages are sandboxed, unless the site has a host name of its own', async () => {
-    for (const path of [`${site}/`, `${site}/index.html`, `${site}/sub/`, `${site}/nowhere`]) {
-      const { headers } = await client.request('GET', path, anyone);
-      expect(headers.get('content-security-policy'), path).toMatch(/^sandbox /);
-    }
+  test('a browser is sent to the host name of the site', async () => {
     const host = `${site.slice(1)}.auth-id-demo.example.com`;
+    const { port } = new URL(client.server.origin);
+    for (const path of ['/', '/index.html', '/sub/', '/nowhere']) {
+      const asPage = { ...anyone, headers: { Accept: 'text/html' } };
+      const { headers } = await client.request('GET', site + path, asPage);
+      expect(headers.get('location')).toBe(`http://${host}:${port}${path}`);
+    }
     const own = await request(client.server.origin, { headers: { host } });
     expect(await own.body.text()).toBe('page index.html');
     expect(own.headers['content-security-policy']).toBeUndefined();

@@ -4,11 +4,11 @@ import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Fields } from '#objects';
 import type { Reply } from '../../exchange.ts';
-import { asSharedSite } from '../../shared-origin.ts';
 import { xmlText } from '../containers/listing.ts';
 import { listingPage, refusedListingPage } from '../containers/web-listing.ts';
 import { preauthorize } from '../dispatch/authorizer.ts';
 import { isSuccess, page, renderingFailures } from '../refusal.ts';
+import { isVisitAtApi, redirectToSite } from '../site-origin.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import {
   type ContainerRequest,
@@ -34,16 +34,9 @@ interface Site {
   readonly label: string;
   readonly css: string;
   readonly folderType: string;
-  readonly system: Fields;
 }
 
-function siteOf({
-  metadata,
-  system,
-}: {
-  readonly metadata: Fields;
-  readonly system: Fields;
-}): Site {
+function siteOf({ metadata }: { readonly metadata: Fields }): Site {
   const text = (name: string) => (metadata[`web-${name}`] ?? '').trim();
   return {
     index: text('index'),
@@ -53,7 +46,6 @@ function siteOf({
     label: text('listings-label'),
     css: text('listings-css'),
     folderType: text('directory-type') || 'application/directory',
-    system,
   };
 }
 
@@ -72,9 +64,27 @@ export function createStaticWeb(services: SwiftServices): SwiftStage {
     const { grant, identity } = caller;
     const isKnown = grant === undefined ? identity !== undefined : grant.prefix === undefined;
     if (isKnown && !isTrue(headerOf(exchange, 'x-web-mode'))) return next(request);
-    if (isObjectRequest(request)) return serveObject(request, next, services);
-    return isContainerRequest(request) ? serveContainer(request, next, services) : next(request);
+    if (!isObjectRequest(request) && !isContainerRequest(request)) return next(request);
+    const serve = isVisitAtApi(request) ? serveVisitor : servePage;
+    return serve(request, next, services);
   };
+}
+
+function servePage(request: ContainerRequest, next: SwiftHandler, services: SwiftServices) {
+  if (isObjectRequest(request)) return serveObject(request, next, services);
+  return serveContainer(request, next, services);
+}
+
+/** Only a site that the visitor may read reveals its address. */
+async function serveVisitor(
+  request: ContainerRequest,
+  next: SwiftHandler,
+  services: SwiftServices,
+): Promise<Reply> {
+  const site = await findSite(request, services);
+  const isOpen = site.isSite && isSuccess(await checkAccess({ services, request, next, site }));
+  const moved = isOpen ? await redirectToSite(request, services) : undefined;
+  return moved ?? (await servePage(request, next, services));
 }
 
 async function findSite(request: ContainerRequest, services: SwiftServices): Promise<Site> {
@@ -82,7 +92,7 @@ async function findSite(request: ContainerRequest, services: SwiftServices): Pro
     const { account, container } = request.path;
     return siteOf(await services.objects.containers.open(account, container));
   } catch (error) {
-    if (isFailure(error, 'missing')) return siteOf({ metadata: {}, system: {} });
+    if (isFailure(error, 'missing')) return siteOf({ metadata: {} });
     throw error;
   }
 }
@@ -93,22 +103,24 @@ async function serveContainer(
   services: SwiftServices,
 ): Promise<Reply> {
   const site = await findSite(request, services);
-  const context: Context = { services, request, next, site };
-  return confined(context, await containerPage(context));
+  return await containerPage({ services, request, next, site });
 }
 
-const confined = ({ site, request }: Context, reply: Reply): Reply =>
-  site.isSite && !request.exchange.hasOwnHost ? asSharedSite(reply, site.system) : reply;
-
-async function containerPage(context: Context): Promise<Reply> {
-  const { services, request, next, site } = context;
-  const { path, exchange } = request;
-  const denied = await renderingFailures(async () => {
-    // Reading pages needs object access, but a listing needs listing access.
-    const needed = site.index === '' ? path : { ...path, object: site.index };
+/** Reading pages needs object access, but a listing needs listing access. */
+function checkAccess({ services, request, site }: Context): Promise<Reply> {
+  const { path } = request;
+  const needed =
+    path.object !== undefined || site.index === '' ? path : { ...path, object: site.index };
+  return renderingFailures(async () => {
     await preauthorize(subRequest(request, { method: 'GET', path: needed }), services);
     return { status: 200, headers: {} };
   });
+}
+
+async function containerPage(context: Context): Promise<Reply> {
+  const { services, request, next, site } = context;
+  const { exchange } = request;
+  const denied = await checkAccess(context);
   if (!isSuccess(denied)) return await errorReply(context, denied);
   if (!site.isSite) {
     if (isTrue(headerOf(exchange, 'x-web-mode'))) return page(404);
@@ -130,9 +142,8 @@ async function serveObject(
   if (!isFine(reply) && reply.status !== 404) return reply;
   const site = await findSite(request, services);
   const context: Context = { services, request, next, site };
-  if (!site.isSite || (isFine(reply) && !isFolderMark(reply, site)))
-    return confined(context, reply);
-  return confined(context, await folderPage(context, request.path.object));
+  if (!site.isSite || (isFine(reply) && !isFolderMark(reply, site))) return reply;
+  return await folderPage(context, request.path.object);
 }
 
 async function folderPage(context: Context, object: string): Promise<Reply> {

@@ -31,6 +31,9 @@ export interface Bucket {
   readonly owner: Named;
 }
 
+/** `endpoint` is the address at which the visitor reaches S3. The default is the published one. */
+type WebsiteUrls = (bucket: Bucket, endpoint?: string) => Promise<string[]> | string[];
+
 const projectOf = (account: string): string => account.replace(/^AUTH_/, '');
 /** A project's name may begin with `AUTH_` too. */
 const referenceOf = (typed: string): string => typed.replace(/^AUTH_(?=[\da-f]{32,64}$)/, '');
@@ -38,7 +41,7 @@ const ofProject = ({ id, name }: Named) => ({ project: name, project_id: id });
 
 export function bucketCalls(
   parts: ListParts,
-  websiteUrls: (bucket: string) => string[],
+  websiteUrls: WebsiteUrls,
 ): Omit<Handlers<'bucket-'>, 'bucket-traffic'> {
   const { operator } = parts.identity;
   const { buckets } = parts.objects;
@@ -47,7 +50,7 @@ export function bucketCalls(
     return {
       ...{ name, ...ofProject(bucket.owner), ...state },
       grants: await namedGrants(parts, bucket, grants),
-      website_urls: is_website ? websiteUrls(name) : [],
+      website_urls: is_website ? await websiteUrls(bucket) : [],
     };
   };
   const changing = async (
@@ -109,7 +112,7 @@ export function bucketCalls(
       await buckets.setPublic(bucket, args.access);
       return await show(bucket);
     },
-    ...publicCalls(parts),
+    ...publicCalls(parts, websiteUrls),
     'bucket-grant': (args) =>
       changing(args, (bucket) =>
         setGrant(parts, bucket, { user: args.user, right: args.readOnly ? 'read' : 'write' }),
@@ -149,11 +152,15 @@ function versionCalls(parts: BucketCallParts) {
   } satisfies Partial<Handlers>;
 }
 
-function publicCalls(parts: BucketCallParts) {
+function publicCalls(parts: BucketCallParts, websiteUrls: WebsiteUrls) {
   const { buckets } = parts.objects;
   return {
-    'bucket-public-show': async (args) =>
-      await buckets.showPublic(await findAuthorized(parts, args, 'show-public')),
+    'bucket-public-show': async ({ endpoint, ...args }) => {
+      const bucket = await findAuthorized(parts, args, 'show-public');
+      const state = await buckets.showPublic(bucket);
+      if (endpoint === undefined || !state.is_website) return state;
+      return { ...state, website_urls: await websiteUrls(bucket, endpoint) };
+    },
     'bucket-website': async (args) => {
       const bucket = await findAuthorized(parts, args, args.isOn ? 'publish' : 'unpublish');
       await buckets.setOptions(bucket, { website: args.isOn });
