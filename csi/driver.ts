@@ -1,13 +1,13 @@
 /** Starts the driver's services. */
 import type { Clock, Logger } from '#common';
 import { cgroupProblem } from '#common/confinement/cgroups';
+import { type ApiSession, VolumeApi } from '#common/volume-client/volume-api';
 import { onceSuccessful } from '#common/work/once-successful';
 import { controllerService } from './controller/controller-service.ts';
 import { nodeService } from './node/node-service.ts';
 import { nodeIdOf } from './node-id.ts';
 import type { FileSystemType } from './protocol/requests.ts';
 import { type Calls, serve } from './protocol/serve.ts';
-import { type ApiSession, VolumeApi } from './volume-api.ts';
 
 export interface DriverOptions {
   readonly socket: string;

@@ -1,3 +1,2 @@
 /** The Container Storage Interface driver. */
 export { startDriver } from './driver.ts';
-export { sessionOptions } from './volume-api.ts';

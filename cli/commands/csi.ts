@@ -35,7 +35,8 @@ export const csiCommand = (): Command =>
 
 async function runDriver(socket: string, { node, fsType, registration }: CsiOptions) {
   const { createLogger, systemClock } = await import('#common');
-  const { sessionOptions, startDriver } = await import('#csi');
+  const { sessionOptions } = await import('#common/volume-client/volume-api');
+  const { startDriver } = await import('#csi');
   const { credentialsIn } = await import('../servers/credentials.ts');
   const { Session } = await import('../servers/session.ts');
   const credentials = await credentialsIn(process.env);

@@ -6,17 +6,12 @@
  * A device that release 0.6 attached has QEMU in place of the link. It can be inspected and
  * detached, but does not grow.
  */
-import { hash } from 'node:crypto';
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Clock } from '../clock.ts';
-import { Cgroup } from '../confinement/cgroups.ts';
 import { assert, Failure } from '../failure.ts';
 import { ifThere } from '../if-there.ts';
 import { systemNet } from '../net.ts';
-import { startDaemon, stopDaemon } from '../system/daemon.ts';
 import { attachmentOf, limitLoopDevice, needsDetaching } from '../system/loop-devices.ts';
 import { NbdFile } from '../system/nbd-file.ts';
 import { findProcess, signalProcess } from '../system/processes.ts';
@@ -24,35 +19,30 @@ import { runTool, tryTool } from '../system/tools.ts';
 import { pollUntil } from '../time/poll.ts';
 import { isSameExport } from './export-address.ts';
 import { hasFailed } from './link/link.ts';
-import { type DeviceSource, LinkFiles } from './link/link-files.ts';
+import type { DeviceSource } from './link/link-files.ts';
 import { isUnwritten } from './link/unwritten.ts';
+import { LinkDaemon, unreachable } from './link-daemon.ts';
 
 export type { DeviceSource };
 
 /** For tools that wait for the cloud, as every request to the device does. */
 export const waiting = { timeoutMs: Infinity } as const;
 
-const linkMain = new URL('./link/link-main.ts', import.meta.url);
-const linkFlags = ['--disable-warning=ExperimentalWarning', '--max-semi-space-size=2'];
-/** Of the link, and of the tools that format and grow a file system. */
-const limits = { memoryBytes: 2 ** 30, cpus: 2, tasks: 256 } as const;
 const releaseMs = 5_000;
 const growMs = 30_000;
 
 export class ExportDevice {
   readonly folder: string;
   private readonly clock: Clock;
-  private readonly link: LinkFiles;
+  private readonly link: LinkDaemon;
   private readonly file: NbdFile;
-  private readonly cgroup: Cgroup;
 
   /** `folder` is removed with the device. Its path must be short enough for a socket in it. */
   constructor(folder: string, clock: Clock) {
     this.folder = folder;
     this.clock = clock;
-    this.link = new LinkFiles(folder);
+    this.link = new LinkDaemon(folder, clock);
     this.file = new NbdFile(join(folder, 'nbd'), clock);
-    this.cgroup = new Cgroup('helpers', `link-${hash('sha256', folder).slice(0, 24)}`);
   }
 
   /** The loop device, while it is attached. */
@@ -82,14 +72,7 @@ export class ExportDevice {
   /** Why its I/O waits or fails, as a clause. It does not touch the device. */
   get problem(): string | undefined {
     if (!this.hasDaemons) return 'its helper processes have ended';
-    const { condition = 'connected', detail } = this.link.status ?? {};
-    return {
-      connected: undefined,
-      full: 'the cloud is full',
-      unreachable: `no gateway opens the volume (${detail})`,
-      revoked: 'its export has been revoked',
-      outdated: 'the volume no longer has its last writes, as after a restore',
-    }[condition];
+    return this.link.problem;
   }
 
   /** Its `problem`, if that makes its I/O wait and not fail. */
@@ -109,7 +92,7 @@ export class ExportDevice {
     fs.mkdirSync(this.folder, { recursive: true, mode: 0o700 });
     this.link.write('source', source);
     try {
-      const sizeBytes = await this.startLink();
+      const sizeBytes = await this.link.start();
       const disk = await this.openDisk(source);
       const { partition } = source;
       const range =
@@ -161,7 +144,7 @@ export class ExportDevice {
 
   /** The prefix that runs a tool with the daemons, so that it outlives this process's cgroup. */
   get besideDaemons(): string[] {
-    return this.cgroup.ensure(limits);
+    return this.link.prefix;
   }
 
   /** Fails all waiting and later I/O. */
@@ -215,23 +198,6 @@ export class ExportDevice {
     return (source !== undefined && source.overlay !== true) || this.file.isServed;
   }
 
-  /** Returns the volume's size. */
-  private async startLink(): Promise<number> {
-    const { link, clock } = this;
-    const command = [process.execPath, ...linkFlags, fileURLToPath(linkMain), this.folder];
-    const options = { pidFile: link.pid, logFile: link.log };
-    await once(startDaemon([...this.besideDaemons, ...command], options), 'spawn');
-    // The link limits each attempt, and exits after the last.
-    const hasSettled = () => !!link.status?.sizeBytes || findProcess(link.pid) === undefined;
-    await pollUntil({ clock, everyMs: 10, limitMs: Infinity }, hasSettled);
-    const { condition, detail, sizeBytes = 0 } = link.status ?? {};
-    if (sizeBytes > 0) return sizeBytes;
-    if (condition !== 'revoked')
-      throw unreachable(detail ?? (fs.readFileSync(link.log, 'utf8').slice(-300) || 'interrupted'));
-    const message = `The export has been revoked, or its address is wrong (${detail}). Export the volume again`;
-    throw new Failure('denied', 'export-revoked', message);
-  }
-
   /** The file or device under the loop device. */
   private async openDisk({ readOnly, overlay = false, kernelNbd }: DeviceSource): Promise<string> {
     const socketPath = this.link.socket;
@@ -257,14 +223,13 @@ export class ExportDevice {
 
   /** Ends the daemons. Without `force`, the gateway learns that its client has stopped. */
   private async stop({ force }: { readonly force: boolean }): Promise<void> {
-    const { kernelDevice, clock } = this;
+    const { kernelDevice } = this;
     if (kernelDevice !== undefined) await runTool(['nbd-client', '-d', kernelDevice], waiting);
     if (!force) await this.file.leave();
-    const grace = force ? {} : { graceMs: releaseMs };
-    await stopDaemon(this.link.pid, { clock, ...grace, killMs: releaseMs });
+    await this.link.stop({ force });
     await this.file.close();
-    await this.cgroup.remove(clock);
-    for (const name of ['device', 'loop', 'status', 'source', 'grown', 'formatting'])
+    await this.link.remove();
+    for (const name of ['device', 'loop', 'grown', 'formatting'])
       fs.rmSync(join(this.folder, name), { force: true });
   }
 }
@@ -279,10 +244,3 @@ async function rangeOf(disk: string, partition: number): Promise<string[]> {
 }
 
 const inUse = (message: string) => new Failure('conflict', 'mount-busy', message);
-
-const unreachable = (cause: string) =>
-  new Failure(
-    'unreachable',
-    'export-unreachable',
-    `The volume could not be opened: ${cause}. Check the export and pileus status`,
-  );

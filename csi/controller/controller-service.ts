@@ -1,8 +1,9 @@
 /** The CSI Controller service. It keeps no state. */
+
+import type { VolumeApi } from '#common/volume-client/volume-api';
 import { oneAtATime } from '../one-at-a-time.ts';
 import { type OfVolume, required } from '../protocol/requests.ts';
 import type { Calls } from '../protocol/serve.ts';
-import type { VolumeApi } from '../volume-api.ts';
 import { publishVolume, unpublishVolume } from './publishing.ts';
 import { createSnapshot, deleteSnapshot, type ListSnapshots, listSnapshots } from './snapshots.ts';
 import { createVolume, deleteVolume, expandVolume, validateCapabilities } from './volumes.ts';

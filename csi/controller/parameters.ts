@@ -1,8 +1,8 @@
 /** The parameters of a StorageClass, and the size of a claim. */
 import { parseBytes } from '#common/amounts';
 import { Failure } from '#common/failure';
+import { gib } from '#common/volume-client/volume-api';
 import { badRequest, type CapacityRange, type Pairs } from '../protocol/requests.ts';
-import { gib } from '../volume-api.ts';
 
 export interface ClassParameters {
   readonly type: string | undefined;

@@ -4,9 +4,9 @@
  *   2. Creates this node's export. The server refuses it while there is any other writer.
  */
 import { Failure } from '#common/failure';
+import type { VolumeApi } from '#common/volume-client/volume-api';
 import { isNodeId } from '../node-id.ts';
 import { type OfVolume, required, supported, type VolumeCapability } from '../protocol/requests.ts';
-import type { VolumeApi } from '../volume-api.ts';
 
 type OnNode = OfVolume & { readonly nodeId: string };
 
@@ -26,7 +26,7 @@ export async function publishVolume(
     if (isNodeId(name) && (name !== nodeId || status === 'detaching'))
       await api.deleteExport(volumeId, id);
   // Kubernetes stores and logs a publish context, so the node asks the API for the export's key.
-  await api.ensureExport(volumeId, nodeId);
+  await api.ensureExport(volumeId, { name: nodeId, tls: true });
 }
 
 /** Without a node, it applies to all. */

@@ -1,7 +1,12 @@
 /** Takes, lists and deletes snapshots. */
 import { Failure } from '#common/failure';
+import {
+  gib,
+  operationFailed,
+  type Snapshot,
+  type VolumeApi,
+} from '#common/volume-client/volume-api';
 import { badRequest, type Pairs, required } from '../protocol/requests.ts';
-import { gib, operationFailed, type Snapshot, type VolumeApi } from '../volume-api.ts';
 import { givenIn } from './parameters.ts';
 
 export interface CreateSnapshot {

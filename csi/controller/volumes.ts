@@ -2,6 +2,13 @@
 import { hash } from 'node:crypto';
 import { Failure, isFailure } from '#common/failure';
 import {
+  gib,
+  operationFailed,
+  type Snapshot,
+  type Volume,
+  type VolumeApi,
+} from '#common/volume-client/volume-api';
+import {
   type CapacityRange,
   type OfVolume,
   type Pairs,
@@ -10,16 +17,7 @@ import {
   type VolumeCapability,
   whyUnsupported,
 } from '../protocol/requests.ts';
-import {
-  formattingKey,
-  formattingSnapshotName,
-  gib,
-  operationFailed,
-  type Snapshot,
-  usedKey,
-  type Volume,
-  type VolumeApi,
-} from '../volume-api.ts';
+import { formattingKey, formattingSnapshotName, usedKey } from '../volume-marks.ts';
 import { type ClassParameters, fits, givenIn, parseParameters, sizeGibFor } from './parameters.ts';
 
 export interface CreateVolume {

@@ -10,15 +10,9 @@ import { isFailure } from '#common/failure';
 import { type ExportDevice, waiting } from '#common/mounts/export-device';
 import { ensureFileSystem } from '#common/mounts/file-system';
 import { runTool, tryTool } from '#common/system/tools';
+import { operationFailed, type Volume, type VolumeApi } from '#common/volume-client/volume-api';
 import type { FileSystemType } from '../protocol/requests.ts';
-import {
-  formattingKey,
-  formattingSnapshotName,
-  operationFailed,
-  usedKey,
-  type Volume,
-  type VolumeApi,
-} from '../volume-api.ts';
+import { formattingKey, formattingSnapshotName, usedKey } from '../volume-marks.ts';
 
 interface Formatting {
   readonly volume: Volume;

@@ -5,6 +5,7 @@ import type { Clock } from '#common';
 import { Failure } from '#common/failure';
 import { ExportDevice } from '#common/mounts/export-device';
 import { growFileSystem } from '#common/mounts/file-system';
+import { isId } from '#common/volume-client/volume-api';
 import { oneAtATime } from '../one-at-a-time.ts';
 import {
   type CapacityRange,
@@ -14,7 +15,6 @@ import {
   type VolumeCapability,
 } from '../protocol/requests.ts';
 import type { Calls } from '../protocol/serve.ts';
-import { isId } from '../volume-api.ts';
 import { clearDefect, findDefect } from './defects.ts';
 import { mountAt, mountsOf, pathIn } from './mount-table.ts';
 import { type NodeParts, type Staged, stageVolume, unstageVolume } from './staging.ts';

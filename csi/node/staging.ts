@@ -9,11 +9,11 @@
 import * as fs from 'node:fs';
 import type { Logger } from '#common';
 import { Failure, isFailure } from '#common/failure';
-import { uriSeenFrom } from '#common/mounts/export-address';
 import type { ExportDevice } from '#common/mounts/export-device';
 import { checkFileSystem, growFileSystem, mountFileSystem } from '#common/mounts/file-system';
+import type { VolumeApi } from '#common/volume-client/volume-api';
 import { type FileSystemType, fileSystems, type VolumeCapability } from '../protocol/requests.ts';
-import { usedKey, type VolumeApi } from '../volume-api.ts';
+import { usedKey } from '../volume-marks.ts';
 import { noteDefect } from './defects.ts';
 import { prepareFileSystem } from './formatting.ts';
 import { mountAt, mountsOf, unmount } from './mount-table.ts';
@@ -89,9 +89,7 @@ async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<strin
     const message = `Volume ${volumeId} is not published on this node. ${own?.problem ?? 'Delete the pod, so that it is scheduled again'}`;
     throw new Failure('conflict', 'not-published', message);
   }
-  const { uri, psk_identity, psk_key, addresses = [] } = own.connection;
-  const address = { uri: uriSeenFrom(await api.url(), uri), addresses };
-  const source = { ...address, psk: `${psk_identity}:${psk_key}`, readOnly: false };
+  const source = { ...(await api.addressOf(own)), readOnly: false };
   try {
     await device.attach(source);
   } catch (error) {

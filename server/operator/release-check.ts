@@ -16,6 +16,8 @@ const unannouncedFormatMax = 6;
  */
 export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
   'user-iam-create': { project: '--project' },
+  'volume-clone': { project: '--project' },
+  'volume-snapshot': { others: 'snapshots of several volumes' },
 };
 
 /** `down --all` must work with every release, because it is the remedy. */

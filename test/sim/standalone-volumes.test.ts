@@ -99,7 +99,7 @@ test('volumes of the command line leave the API its whole quota', async () => {
   });
   const { id } = await engine.create({ name: 'large', project: projects.two, sizeBytes: 2 ** 32 });
   await other.record(id, false);
-  await other.createSnapshot(id);
+  await other.createSnapshots([id]);
   const create = (size: number) => ask('POST', '/volumes', { volume: { size } }, 'other');
   expect((await create(3)).code).toBe(413);
   const { code, volume } = await create(2);
@@ -214,7 +214,7 @@ test('the command deletes only its own volumes with their exports, and no attach
 test('a failed command reports the cause, and leaves the volume as it was', async () => {
   const id = await standalone('busy');
   await adoptAll();
-  const snapshot = await operator.createSnapshot(id);
+  const [snapshot = ''] = (await operator.createSnapshots([id])).values();
   const { release } = await engine.open(id);
   await expect(operator.revert(id, { snapshot })).rejects.toMatchObject({ code: 'volume-in-use' });
   release();

@@ -1,9 +1,9 @@
 /** `pileus volume export`. */
 import { type Command, Option } from 'commander';
 import { Failure } from '#common/failure';
-import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
-import { cloudCommand, folderOf, type OutputOptions, print } from '../options.ts';
+import { cloudCommand, type OutputOptions, print } from '../options.ts';
+import { volumeCall } from './volume-call.ts';
 
 /** Each snippet's key in the JSON output, and the only protocol that has it. */
 const snippets = {
@@ -61,7 +61,7 @@ async function exportVolume(volume: string, options: ExportOptions): Promise<voi
     const remedy = only === 'iscsi' ? 'Add --iscsi' : 'Omit --iscsi';
     throw new Failure('invalid', 'bad-arguments', `${snippet} is for ${only} exports. ${remedy}`);
   }
-  const exported = await call(folderOf({ data }), 'volume-export', { volume, ...rest });
+  const exported = await volumeCall({ data }, 'volume-export', { volume, ...rest });
   if (json === true) return print(exported);
   const { snippets: texts, warning, ...fields } = exported;
   if (warning !== undefined) process.stderr.write(`${runnable(warning)}\n`);

@@ -6,12 +6,10 @@ import { renderBytes } from '#common/amounts';
 import { Failure } from '#common/failure';
 import type { DeletedBackups } from '#core/control/calls/call-results';
 import type { CallName, CallResult, CommandArguments } from '#core/control/calls/call-table';
-import { call } from '#server/operator/client';
 import { readPassphraseFile } from '../../password-input.ts';
 import { progressLine } from '../../progress.ts';
 import {
   cloudCommand,
-  folderOf,
   integerArgument,
   type OutputOptions,
   print,
@@ -20,6 +18,7 @@ import {
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
 import { printVolume } from './print-volume.ts';
+import { volumeCall } from './volume-call.ts';
 
 interface PlaceOptions extends OutputOptions {
   readonly to?: string;
@@ -220,7 +219,7 @@ async function callAtPlace<Name extends CallName>(
       : readPassphraseFile(passphraseFile, { isNew: name === 'volume-backup' });
   const line = progressLine();
   const all = { ...args, ...place, passphrase };
-  return await call(folderOf({ data }), name, all, { onProgress: line.show }).finally(line.end);
+  return await volumeCall({ data }, name, all, { onProgress: line.show }).finally(line.end);
 }
 
 async function parsePlace(address: string): Promise<object> {

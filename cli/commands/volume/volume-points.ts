@@ -3,24 +3,24 @@
 import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import type { AttachmentSummary, SnapshotSummary } from '#core/control/calls/call-results';
-import { call } from '#server/operator/client';
 import {
   bytesArgument,
   cloudCommand,
   type DataOptions,
   dataOption,
-  folderOf,
   instantArgument,
   integerArgument,
   type OutputOptions,
   print,
   sizeArgument,
 } from '../options.ts';
-import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
+import { cloneCommand } from './clone-volume.ts';
 import { exportCommand } from './export-volume.ts';
 import { printReverted, printVolume } from './print-volume.ts';
+import { snapshotCommand, takenAt } from './snapshot-volumes.ts';
 import { volumeBackupCommands } from './volume-backups.ts';
+import { volumeCall } from './volume-call.ts';
 
 export function volumePointCommands(): Command[] {
   return [
@@ -45,16 +45,6 @@ function commandOnVolume(name: string, about: string): Command {
   return cloudCommand(name, about).argument('<volume>', 'id or name');
 }
 
-function snapshotCommand(): Command {
-  return commandOnVolume('snapshot', 'create a snapshot of a volume, attached or not')
-    .option('--name <name>', 'name of the snapshot')
-    .action(async (volume: string, { data, json, ...rest }: OutputOptions & { name?: string }) => {
-      const created = await call(folderOf({ data }), 'volume-snapshot', { volume, ...rest });
-      if (json === true) print(created);
-      else printSnapshot(created);
-    });
-}
-
 function snapshotsCommand(): Command {
   return commandOnVolume('snapshots', 'list the snapshots of a volume')
     .option(
@@ -62,20 +52,11 @@ function snapshotsCommand(): Command {
       "also those that Cinder's backups and mirrors keep, and with --json the states before reverts",
     )
     .action(async (volume: string, { data, json, ...rest }: OutputOptions & { all?: boolean }) => {
-      const list = await call(folderOf({ data }), 'volume-snapshots', { volume, ...rest });
+      const list = await volumeCall({ data }, 'volume-snapshots', { volume, ...rest });
       // A script that takes the last snapshot must not get the state before a revert.
       if (json === true) print(list.filter(({ state }) => rest.all === true || state !== 'undo'));
       else printSnapshots(list);
     });
-}
-
-const takenAt = ({ createdUs }: SnapshotSummary): string =>
-  new Date(createdUs / 1000).toISOString();
-
-/** The ID comes first, where scripts take it from. */
-function printSnapshot(snapshot: SnapshotSummary): void {
-  const { id, name, sizeBytes } = snapshot;
-  print(`${id}  ${takenAt(snapshot)}  ${renderBytes(sizeBytes).padEnd(9)} ${printableLine(name)}`);
 }
 
 function printSnapshots(snapshots: readonly SnapshotSummary[]): void {
@@ -101,25 +82,8 @@ function snapshotDeleteCommand(): Command {
     .argument('<snapshot>', 'id or name')
     .addOption(dataOption())
     .action(async (volume: string, snapshot: string, { data }: DataOptions) => {
-      await call(folderOf({ data }), 'volume-snapshot-delete', { volume, snapshot });
+      await volumeCall({ data }, 'volume-snapshot-delete', { volume, snapshot });
     });
-}
-
-function cloneCommand(): Command {
-  return commandOnVolume('clone', 'create a copy-on-write clone of a volume')
-    .argument('<name>', 'name of the new volume')
-    .option('--snapshot <snapshot>', 'clone this snapshot instead of the current content')
-    .option('--size <size>', 'size of the clone, if larger than the source', sizeArgument)
-    .action(
-      async (
-        volume: string,
-        name: string,
-        { data, json, ...rest }: OutputOptions & { snapshot?: string; size?: number },
-      ) => {
-        const created = await call(folderOf({ data }), 'volume-clone', { volume, name, ...rest });
-        printVolume(created, json);
-      },
-    );
 }
 
 function branchCommand(): Command {
@@ -128,7 +92,7 @@ function branchCommand(): Command {
     .requiredOption('--at <time>', 'a date, or -90s, -10m, -2h, -1d', instantArgument)
     .action(
       async (volume: string, name: string, { data, json, at }: OutputOptions & { at: number }) => {
-        const created = await call(folderOf({ data }), 'volume-clone', { volume, name, atMs: at });
+        const created = await volumeCall({ data }, 'volume-clone', { volume, name, atMs: at });
         printVolume(created, json);
       },
     );
@@ -150,7 +114,7 @@ function revertCommand(): Command {
         if ((snapshot === undefined) === (at === undefined))
           command.error('error: specify either --snapshot or --at');
         const point = snapshot === undefined ? { atMs: at } : { snapshot };
-        printReverted(await call(folderOf({ data }), 'volume-revert', { volume, ...point }), json);
+        printReverted(await volumeCall({ data }, 'volume-revert', { volume, ...point }), json);
       },
     );
 }
@@ -165,7 +129,7 @@ function extendCommand(): Command {
     .action(
       async (volume: string, size: number, options: OutputOptions & { reconnect?: boolean }) => {
         const { data, json, ...rest } = options;
-        const line = await call(folderOf({ data }), 'volume-extend', { volume, size, ...rest });
+        const line = await volumeCall({ data }, 'volume-extend', { volume, size, ...rest });
         printVolume(line, json);
       },
     );
@@ -226,7 +190,7 @@ function setCommand(): Command {
           ...(burst === undefined ? {} : { burstS: burst }),
           ...(retention === undefined ? {} : { retentionS: retention }),
         };
-        const line = await call(folderOf({ data }), 'volume-set', { volume, ...args });
+        const line = await volumeCall({ data }, 'volume-set', { volume, ...args });
         printVolume(line, json);
       },
     );
@@ -241,7 +205,7 @@ function attachCommand(): Command {
         volume: string,
         { data, json, ...rest }: OutputOptions & { id?: string; readOnly?: boolean },
       ) => {
-        const created = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
+        const created = await volumeCall({ data }, 'volume-attach', { volume, ...rest });
         if (json === true) print(created);
         else printAttachment(created);
       },
@@ -251,7 +215,7 @@ function attachCommand(): Command {
 function attachmentsCommand(): Command {
   return commandOnVolume('attachments', 'list the attachments of a volume').action(
     async (volume: string, { data, json }: OutputOptions) => {
-      const list = await call(folderOf({ data }), 'volume-attachments', { volume });
+      const list = await volumeCall({ data }, 'volume-attachments', { volume });
       if (json === true) print(list);
       else printAttachments(list);
     },
@@ -282,7 +246,7 @@ function detachCommand(): Command {
     .action(
       async (volume: string, attachment: string, options: DataOptions & { force?: boolean }) => {
         const { data, ...rest } = options;
-        await call(folderOf({ data }), 'volume-detach', { volume, attachment, ...rest });
+        await volumeCall({ data }, 'volume-detach', { volume, attachment, ...rest });
       },
     );
 }
@@ -292,7 +256,7 @@ function releaseCommand(): Command {
     'release',
     'declare that the clients without a connection have stopped, as after a crash; their exports stay',
   ).action(async (volume: string, { data, json }: OutputOptions) => {
-    const released = await call(folderOf({ data }), 'volume-release', { volume });
+    const released = await volumeCall({ data }, 'volume-release', { volume });
     if (json === true) return print(released);
     if (released.length === 0) print('The volume has no writer without a connection.');
     for (const { attachment, address } of released)

@@ -22,6 +22,7 @@ import {
 } from '../options.ts';
 import { mountCommands } from './mount/mount-commands.ts';
 import { printVolume, printVolumes } from './print-volume.ts';
+import { ensureProject, isRemote, volumeCall } from './volume-call.ts';
 import {
   durabilityOption,
   retentionOption,
@@ -46,7 +47,9 @@ const examples = `
 Examples:
   pileus volume create disk --size 10GiB
   pileus volume mount disk /mnt/disk       formats it if it is empty
-  pileus volume export disk                prints its NBD address; or add --iscsi`;
+  pileus volume export disk                prints its NBD address; or add --iscsi
+
+On a machine without the cloud's data folder, the commands act as the user of the loaded openrc.`;
 
 export function volumeCommand(): Command {
   return groupCommand('volume', summaries.volume, [
@@ -100,14 +103,13 @@ function createCommand(): Command {
       };
       const source = from === undefined ? {} : sourceOf(from);
       // Checked here, because an installation would block the cloud's other work.
-      if (from?.startsWith('image:') === false) await ensureImageTools(folderOf({ data }));
-      // An earlier release lacks this call, and would create the volume in the admin project.
-      if (options.project !== undefined)
-        await call(folderOf({ data }), 'tenant-project-create', { name: options.project });
+      if (from?.startsWith('image:') === false && !isRemote({ data }))
+        await ensureImageTools(folderOf({ data }));
+      await ensureProject({ data }, options.project);
       try {
         const onProgress = line.show;
-        const volume = await call(
-          folderOf({ data }),
+        const volume = await volumeCall(
+          { data },
           'volume-create',
           { ...args, ...source },
           { onProgress },
@@ -143,7 +145,7 @@ function listCommand(): Command {
       const { project, all = false, json = false } = options;
       const isOfAdmin = json && !all && project === undefined;
       const scope = { projects: true, rootDisks: all, ...(project !== undefined && { project }) };
-      const volumes = await call(folderOf(options), 'volume-list', isOfAdmin ? {} : scope);
+      const volumes = await volumeCall(options, 'volume-list', isOfAdmin ? {} : scope);
       if (json) print(volumes);
       else printVolumes(volumes);
     });
@@ -153,7 +155,7 @@ function showCommand(): Command {
   return cloudCommand('show', 'show a volume and its NBD URI')
     .argument('<volume>', 'id or name')
     .action(async (volume: string, options: OutputOptions) => {
-      printVolume(await call(folderOf(options), 'volume-show', { volume }), options.json);
+      printVolume(await volumeCall(options, 'volume-show', { volume }), options.json);
     });
 }
 
@@ -167,7 +169,7 @@ function deleteCommand(): Command {
     .action(
       async (volume: string, options: DataOptions & { cascade?: boolean; project?: string }) => {
         const { data, ...rest } = options;
-        await call(folderOf({ data }), 'volume-delete', { volume, ...rest });
+        await volumeCall({ data }, 'volume-delete', { volume, ...rest });
       },
     );
 }

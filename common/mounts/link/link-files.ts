@@ -13,6 +13,8 @@ export interface DeviceSource extends ExportAddress {
   readonly partition?: number | undefined;
   /** The kernel's nbd driver replaces FUSE. */
   readonly kernelNbd?: boolean | undefined;
+  /** Its client is no loop device, and must see the volume's own size. */
+  readonly isSizeExact?: boolean | undefined;
   /** When the volume is extended, the device grows, and so does its file system on this folder. */
   readonly growsAt?: string | undefined;
 }
@@ -21,7 +23,7 @@ export class LinkFiles {
   readonly pid: string;
   readonly log: string;
   readonly socket: string;
-  private readonly folder: string;
+  readonly folder: string;
 
   constructor(folder: string) {
     this.folder = folder;

@@ -21,7 +21,7 @@ const [, , folder = ''] = process.argv;
 const files = new LinkFiles(folder);
 const first = files.source;
 assert(first !== undefined, 'a link has a source');
-const { readOnly, growsAt } = first;
+const { readOnly, growsAt, isSizeExact = readOnly } = first;
 let knownBytes = 0;
 let growing = Promise.resolve();
 
@@ -32,7 +32,7 @@ const link = new Link({ net, clock, source: () => files.source ?? first, onStatu
 // The socket's path may be too long to bind, and the status must not appear before it listens.
 process.chdir(folder);
 await net.listenPrivately(
-  createServer((socket) => serveLocally(socket, link, readOnly ? knownBytes : growableBytes)),
+  createServer((socket) => serveLocally(socket, link, isSizeExact ? knownBytes : growableBytes)),
   'link',
 );
 process.on('SIGHUP', () => link.reconnect());

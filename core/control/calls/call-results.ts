@@ -181,6 +181,7 @@ export type EventSummary = ReturnType<typeof eventView>;
 export type EventPage = { readonly events: readonly EventSummary[]; readonly cursor: string };
 export type AuditSummary = ReturnType<typeof auditView>;
 export type SnapshotSummary = OperatorSnapshot;
+export type TakenSnapshots = SnapshotSummary & { readonly others?: readonly SnapshotSummary[] };
 export type AttachmentSummary = OperatorAttachment & Partial<AttachmentCredentials>;
 
 export type { UserKey } from '#core/identity';

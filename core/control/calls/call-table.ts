@@ -316,10 +316,20 @@ export const callTable = {
   'server-disk-list': takes({}).returns<string[][]>(),
   'volume-show': takes({ volume }).returns<answers.VolumeSummary>(),
   'volume-delete': takes({ volume, cascade: flag, project: filter }).returns<void>(),
-  'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotSummary>(),
+  'volume-snapshot': takes({
+    volume,
+    name: optional(name),
+    /** Further volumes, whose snapshots are taken at the same moment. */
+    others: optional(Type.Array(volume, { maxItems: 63 })),
+  }).returns<answers.TakenSnapshots>(),
   'volume-snapshots': takes({ volume, all: flag }).returns<readonly answers.SnapshotSummary[]>(),
   'volume-snapshot-delete': takes({ volume, snapshot: name }).returns<void>(),
-  'volume-clone': takes({ ...point, name, size: optional(size) }).returns<answers.VolumeSummary>(),
+  'volume-clone': takes({
+    ...point,
+    name,
+    size: optional(size),
+    project: optional(name),
+  }).returns<answers.VolumeSummary>(),
   'volume-revert': takes(point).returns<answers.RevertedVolume>(),
   'volume-extend': takes({ volume, size, reconnect: flag }).returns<answers.VolumeSummary>(),
   'volume-set': takes({

@@ -35,6 +35,7 @@ import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
 import { refuseOtherSnapshots } from '../workflows/delete-volume.ts';
+import { beginSnapshots } from '../workflows/snapshots.ts';
 import {
   isMount,
   refuseClients,
@@ -93,28 +94,42 @@ export async function refuseChanging(transaction: Tx, volume: VolumeRow): Promis
   throw new Failure('conflict', 'volume-not-ready', message);
 }
 
-/** Returns the snapshot's ID. A failed one leaves no row. */
-export async function createSnapshot(core: VolumeCore, volumeId: string, name = '') {
-  const id = core.newId();
-  if (!(await isRecorded(core, volumeId)))
-    return (await core.engine.snapshot(volumeId, { id, name })).id;
+/** Takes them at one moment, and returns their IDs by volume. Failed ones leave no row. */
+export async function createSnapshots(core: VolumeCore, volumeIds: readonly string[], name = '') {
+  const [first = ''] = volumeIds;
+  const ids = new Map(volumeIds.map((volumeId) => [volumeId, core.newId()]));
+  if (ids.size === 1 && !(await isRecorded(core, first))) {
+    for (const [volumeId, id] of ids) await core.engine.snapshot(volumeId, { id, name });
+    return ids;
+  }
   try {
-    await run(core, volumeId, async (transaction, volume, by) => {
-      refuseMirror(volume);
-      await refuseChanging(transaction, volume);
-      const { size_gib, project_id: projectId } = volume;
-      const own = { id, name: name || null, size_gib, created_at_us: core.clock.nowUs(), made: 0 };
-      await recordSnapshot(core, transaction, volume, own);
-      const input = { snapshotId: id, volumeId, name };
-      const start = { id, kind: 'snapshot.create', input, projectId };
-      return await beginRowOperation(core, transaction, by, { ...start, table: 'volume_snapshot' });
+    await run(core, first, async (transaction, _first, by) => {
+      const rows = [];
+      for (const [volumeId, id] of ids) {
+        const volume = await requireVolumeRow({ db: transaction }, volumeId);
+        refuseMirror(volume);
+        await refuseChanging(transaction, volume);
+        const { size_gib, project_id } = volume;
+        const own = {
+          id,
+          name: name || null,
+          size_gib,
+          created_at_us: core.clock.nowUs(),
+          made: 0,
+        };
+        await recordSnapshot(core, transaction, volume, own);
+        rows.push({ id, volume_id: volumeId, project_id });
+      }
+      return await beginSnapshots(core, transaction, by, { rows, name });
     });
   } catch (error) {
-    const row = await findRow(core.db, 'volume_snapshot', id);
-    if (row?.operation_id === null) await deleteSnapshot(core, volumeId, id);
+    for (const [volumeId, id] of ids) {
+      const row = await findRow(core.db, 'volume_snapshot', id);
+      if (row?.operation_id === null) await deleteSnapshot(core, volumeId, id);
+    }
     throw error;
   }
-  return id;
+  return ids;
 }
 
 export async function deleteSnapshot(core: VolumeCore, volumeId: string, id: string) {

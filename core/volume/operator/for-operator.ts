@@ -7,7 +7,7 @@ import { findSchedule, setSchedule } from '../schedules/schedule-rows.ts';
 import { listClearExports, ownAddressOf } from './addresses.ts';
 import { adopt, adoptAll, adoptRestored } from './adoption.ts';
 import {
-  createSnapshot,
+  createSnapshots,
   deleteSnapshot,
   deleteVolume,
   detachVolume,
@@ -55,7 +55,7 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     },
     findSchedule: findSchedule.bind(null, core),
     getSnapshot: getSnapshot.bind(null, operator),
-    createSnapshot: createSnapshot.bind(null, core),
+    createSnapshots: createSnapshots.bind(null, core),
     deleteSnapshot: deleteSnapshot.bind(null, core),
     attachments: listAttachments.bind(null, operator),
     export: exportVolume.bind(null, core),

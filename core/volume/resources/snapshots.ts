@@ -1,6 +1,6 @@
 /** Snapshots of volumes. */
 import { sql } from 'kysely';
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#core/api';
 import { findRows, updateRows } from '#core/state';
 import {
@@ -30,6 +30,7 @@ import { pageReply, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
+import { beginSnapshots } from '../workflows/snapshots.ts';
 import { refuseFrozen } from './frozen.ts';
 import { refuseWhileCloning } from './volumes.ts';
 
@@ -38,11 +39,14 @@ const described = {
   display_name: fields.optional(fields.text),
   display_description: fields.optional(fields.text),
 };
+/** An extension: further volumes, which each get such a snapshot at the same moment. */
+const othersName = 'pileus:other_volume_ids';
 const createBody = closedObject({
   snapshot: Type.Object({
     volume_id: fields.nullable(fields.uuid),
     ...described,
     force: Type.Optional(fields.flagOrNull),
+    [othersName]: Type.Optional(Type.Array(fields.uuid, { maxItems: 63 })),
     metadata: fields.optional(fields.metadata),
   }),
 });
@@ -56,8 +60,7 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(db, 'volume_snapshot', 'snapshot_id');
   const theSnapshot = (request: Request, from: typeof db | Tx = db) =>
     visibleRow(from, request, 'volume_snapshot', parameter(request, 'snapshot_id'));
-  const reply = (request: Request, row: SnapshotRow, status = 200): ApiReply => ({
-    status,
+  const reply = (request: Request, row: SnapshotRow): ApiReply => ({
     body: { snapshot: snapshotView(request, row) },
   });
   const list = (full: boolean) => async (request: Request) =>
@@ -70,23 +73,12 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'volume:create_snapshot',
       body: createBody,
       handle: async (request) => {
-        const spec = request.body.snapshot;
-        const row = await core.change(async (transaction) => {
-          const volume = await visibleRow(transaction, request, 'volume', spec.volume_id ?? 'None');
-          await refuseBusy(transaction, request, volume, spec.force);
-          const asOf = spec.metadata?.[asOfName];
-          const atMs =
-            asOf === undefined ? undefined : await retainedInstant(core, volume.id, asOf);
-          const names = {
-            ...namesOf(spec),
-            metadata_json: JSON.stringify(spec.metadata ?? {}),
-            group_snapshot_id: null,
-          };
-          const named = { name: names.name, project_id: volume.project_id };
-          await refuseTakenName(transaction, 'volume_snapshot', named, spec.metadata?.[uniqueName]);
-          return await beginSnapshot(core, transaction, request, volume, names, atMs);
-        });
-        return reply(request, row, 202);
+        const [first, ...others] = await core.change((transaction) =>
+          createSnapshots(core, transaction, request, request.body.snapshot),
+        );
+        const views = others.map((row) => snapshotView(request, row));
+        const more = others.length > 0 && { 'pileus:other_snapshots': views };
+        return { status: 202, body: { snapshot: first && snapshotView(request, first), ...more } };
       },
     }),
     ...scoped.get('/snapshots/:snapshot_id', {
@@ -182,25 +174,36 @@ type SnapshotFields = Pick<
   'name' | 'description' | 'metadata_json' | 'group_snapshot_id' | 'scheduled'
 >;
 
-/** Reserves the quota, inserts the row and starts the operation. */
-async function beginSnapshot(
+/** Reserves the quota, inserts the rows and starts the operation. */
+async function createSnapshots(
   core: VolumeCore,
   transaction: Tx,
   request: Request,
-  volume: VolumeRow,
-  more: SnapshotFields,
-  atMs?: number,
-): Promise<SnapshotRow> {
-  const row = await writeSnapshot(core, transaction, request, volume, more);
-  const kind = 'snapshot.create';
-  const operationId = await beginRowOperation(core, transaction, request, {
-    table: 'volume_snapshot',
-    id: row.id,
-    kind,
-    input: { snapshotId: row.id, volumeId: volume.id, ...(atMs === undefined ? {} : { atMs }) },
-    projectId: volume.project_id,
-  });
-  return { ...row, operation_id: operationId, operation_kind: kind };
+  spec: Static<typeof createBody>['snapshot'],
+): Promise<SnapshotRow[]> {
+  const { [othersName]: others = [] } = spec;
+  const asOf = spec.metadata?.[asOfName];
+  if (asOf !== undefined && others.length > 0)
+    throw volumeFailure('invalid-input', {
+      why: `${asOfName} applies to one volume. Omit ${othersName}.`,
+    });
+  const names = {
+    ...namesOf(spec),
+    metadata_json: JSON.stringify(spec.metadata ?? {}),
+    group_snapshot_id: null,
+  };
+  const rows: SnapshotRow[] = [];
+  let when = {};
+  for (const id of [spec.volume_id ?? 'None', ...others]) {
+    const volume = await visibleRow(transaction, request, 'volume', id);
+    await refuseBusy(transaction, request, volume, spec.force);
+    if (asOf !== undefined) when = { atMs: await retainedInstant(core, volume.id, asOf) };
+    const named = { name: names.name, project_id: volume.project_id };
+    await refuseTakenName(transaction, 'volume_snapshot', named, spec.metadata?.[uniqueName]);
+    rows.push(await writeSnapshot(core, transaction, request, volume, names));
+  }
+  const operation_id = await beginSnapshots(core, transaction, request, { rows, ...when });
+  return rows.map((row) => ({ ...row, operation_id, operation_kind: 'snapshot.create' }));
 }
 
 /** Reserves the quota and inserts the row. The caller starts the operation. */

@@ -149,7 +149,7 @@ test.each([
   const commands = {
     extend: () => operator.extend(id, 2 ** 31),
     revert: () => operator.revert(id, { atMs: 0 }),
-    createSnapshot: () => operator.createSnapshot(id),
+    createSnapshot: () => operator.createSnapshots([id]),
     delete: () => operator.delete(id, false),
   };
   const failing = fail(call);

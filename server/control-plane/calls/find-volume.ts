@@ -110,6 +110,12 @@ export async function recordNew(
   return await volumeSummaryOf(parts, id);
 }
 
+/** The ID of the project that gets a new volume. */
+export const ownerOf = async (parts: VolumeCallParts, project?: string): Promise<string> =>
+  project
+    ? (await parts.identity.operator.get('project', project)).id
+    : await adminProjectOf(parts);
+
 /** By default, volumes created on the command line belong to the administrator's project. */
 export async function adminProjectOf(
   parts: Pick<VolumeCallParts, 'identity' | 'admin'>,

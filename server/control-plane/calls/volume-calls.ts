@@ -9,6 +9,7 @@ import {
   checkNameFree,
   findVolume,
   listRowsOf,
+  ownerOf,
   recordNew,
   type VolumeCallParts,
   volumeSummaryOf,
@@ -19,9 +20,7 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
   const { volumes } = parts.gateway;
   return {
     'volume-create': async (request, report) => {
-      const project = request.project
-        ? (await parts.identity.operator.get('project', request.project)).id
-        : await adminProjectOf(parts);
+      const project = await ownerOf(parts, request.project);
       await checkNameFree(parts, request.name, project);
       const { size, encrypt, retentionS, durability, snapshots } = request;
       const schedule = parts.records.prepareSchedule(snapshots);

@@ -1,14 +1,15 @@
 /** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import type { RevertedVolume, VolumeExportInfo } from '#core/control/calls/call-results';
 import type { CallArguments, Handlers } from '#core/control/calls/call-table';
+import { exportInfoOf, exportNameFor } from '#core/control/calls/export-info';
 import { type OperatorVolume, protocolFor } from '#core/volume';
 import type { Progress } from '#wire/operator/protocol';
 import {
-  adminProjectOf,
   checkNameFree,
   findVolume,
+  ownerOf,
   recordNew,
   type VolumeCallParts,
   volumeSummaryOf,
@@ -35,19 +36,26 @@ export function volumePointCalls(
     async (args: Args, report: (progress: Progress) => void): Promise<Result> =>
       await work(await findVolume(parts, args.volume), args, report);
   return {
-    'volume-snapshot': on(async ({ id }, { name }) =>
-      records.getSnapshot(id, await records.createSnapshot(id, name)),
-    ),
+    'volume-snapshot': on(async ({ id }, { name, others = [] }) => {
+      const found = await Promise.all(others.map((other) => findVolume(parts, other)));
+      const ids = await records.createSnapshots([id, ...found.map((one) => one.id)], name);
+      const [first, ...rest] = await Promise.all(
+        [...ids].map(([volume, snapshot]) => records.getSnapshot(volume, snapshot)),
+      );
+      assert(first !== undefined, 'the first volume has a snapshot');
+      return { ...first, ...(rest.length > 0 && { others: rest }) };
+    }),
     'volume-snapshots': on(({ id }, { all = false }) => records.snapshots(id, all)),
     'volume-snapshot-delete': on(async ({ id }, { snapshot }) =>
       records.deleteSnapshot(id, (await records.getSnapshot(id, snapshot)).id),
     ),
     'volume-clone': on(async ({ id }, request) => {
       const { name, size } = request;
-      await checkNameFree(parts, name);
+      const project = await ownerOf(parts, request.project);
+      await checkNameFree(parts, name, project);
       const created = await volumes.create({
         name,
-        project: await adminProjectOf(parts),
+        project,
         from: { volume: id, ...(await pointOf(id, request)) },
         ...(size === undefined ? {} : { sizeBytes: size }),
       });
@@ -117,26 +125,10 @@ async function exportVolume(
   const protocol = protocolFor(iscsi === true, tls);
   const snapshot = name === undefined ? undefined : (await records.getSnapshot(volume, name)).id;
   const mode = readOnly === true || snapshot !== undefined ? 'ro' : 'rw';
-  const attachment =
-    id ??
-    [protocol ?? 'nbd', mode === 'ro' && 'ro', snapshot?.slice(-12)].filter(Boolean).join('-');
+  const attachment = exportNameFor({ id, iscsi, tls, readOnly, snapshot });
   const spec = { name: attachment, protocol, mode, snapshot } as const;
   const { connection } = await records.export(volume, spec);
-  const names = { attachment, ...(snapshot && { snapshot }) };
-  const { uri, snippets, warning } = connection;
-  const advice = { snippets, ...(warning !== undefined && { warning }) };
-  if (connection.protocol === 'nbd') {
-    const psk = `${connection.psk_identity}:${connection.psk_key}`;
-    const { addresses } = connection;
-    const access = {
-      ...(uri.startsWith('nbds:') && { psk }),
-      uri,
-      ...(addresses && { addresses }),
-    };
-    return { ...names, ...access, ...advice };
-  }
-  const { portal, target, lun, username, password } = connection;
-  return { ...names, portal, target, lun, username, password, uri, ...advice };
+  return exportInfoOf({ attachment, snapshot }, connection);
 }
 
 function defined(limits: Readonly<Record<string, number | undefined>>): Record<string, number> {

@@ -1,8 +1,10 @@
-/** The driver's view of the public volume and export APIs. */
+/** A client of the public volume and export APIs, for the CSI driver and `pileus volume`. */
 import Type, { type Static, type TSchema } from 'typebox';
-import type { Clock } from '#common';
-import { Failure, isFailure } from '#common/failure';
-import { pollUntil } from '#common/time/poll';
+import { Value } from 'typebox/value';
+import type { Clock } from '../clock.ts';
+import { Failure, isFailure } from '../failure.ts';
+import { type ExportAddress, uriSeenFrom } from '../mounts/export-address.ts';
+import { pollUntil } from '../time/poll.ts';
 
 /** A login to one project. A path begins with the type of a service in the catalog. */
 export interface ApiSession {
@@ -20,43 +22,64 @@ export const sessionOptions = {
 
 export const gib = 2 ** 30;
 
-/** In a volume's metadata once a node has staged it. From then on it is never formatted. */
-export const usedKey = 'pileus:csi-used';
-/**
- * In a volume's metadata: it was empty when a node began to format it. Marks its snapshots too. The
- * value is the ID of that node's export.
- */
-export const formattingKey = 'pileus:csi-formatting';
-export const formattingSnapshotName = 'before-formatting';
-
 const text = Type.String();
-const common = { id: text, status: text, size: Type.Number(), metadata: Type.Record(text, text) };
+const common = {
+  id: text,
+  name: Type.Union([text, Type.Null()]),
+  status: text,
+  size: Type.Number(),
+  created_at: text,
+  metadata: Type.Record(text, text),
+};
 
 const schemas = {
-  volume: Type.Object({ ...common, encrypted: Type.Boolean() }),
+  volume: Type.Object({
+    ...common,
+    encrypted: Type.Boolean(),
+    'os-vol-tenant-attr:tenant_id': text,
+  }),
   snapshot: Type.Object({
     ...common,
-    name: Type.Union([text, Type.Null()]),
     volume_id: text,
-    created_at: text,
     'pileus:scheduled': Type.Optional(Type.Boolean()),
   }),
+};
+
+const advice = {
+  snippets: Type.Object({ libvirt: text, qemu: text }),
+  warning: Type.Optional(text),
 };
 
 const volumeExport = Type.Object({
   id: text,
   name: text,
   status: text,
+  protocol: text,
+  tls: Type.Boolean(),
+  read_only: Type.Boolean(),
+  snapshot_id: Type.Optional(text),
+  created_at: text,
   problem: Type.Optional(text),
   connection: Type.Union([
     Type.Null(),
-    Type.Object({ protocol: Type.Literal('iscsi') }),
+    Type.Object({
+      protocol: Type.Literal('iscsi'),
+      uri: text,
+      portal: text,
+      target: text,
+      lun: Type.Number(),
+      username: text,
+      password: text,
+      ...advice,
+    }),
     Type.Object({
       protocol: Type.Literal('nbd'),
       uri: text,
       addresses: Type.Optional(Type.Array(text)),
+      export_name: text,
       psk_identity: text,
       psk_key: text,
+      ...advice,
     }),
   ]),
 });
@@ -83,10 +106,6 @@ export class VolumeApi {
     this.clock = clock;
   }
 
-  async url(): Promise<string> {
-    return (await this.session()).credentials.identityUrl;
-  }
-
   /** A volume that is deleted, but still restorable, is not found. */
   async find<K extends Kind>(kind: K, id: string): Promise<Resource<K> | undefined> {
     if (!isId(id)) return undefined;
@@ -111,7 +130,7 @@ export class VolumeApi {
   async getSettled<K extends Kind>(kind: K, id: string): Promise<Resource<K>> {
     const found = await this.findSettled(kind, id);
     if (found !== undefined) return found;
-    const message = `The driver's project has no ${kind} ${id}. Check the ID and the openrc`;
+    const message = `The project has no ${kind} ${id}. Check the ID and the openrc`;
     throw new Failure('missing', 'not-found', message);
   }
 
@@ -154,13 +173,36 @@ export class VolumeApi {
     return await (await this.session()).list(path, 'exports', volumeExport);
   }
 
-  async ensureExport(volumeId: string, name: string): Promise<void> {
-    await this.send('POST', `volumes/${volumeId}/exports`, { export: { name, tls: true } });
+  async findExport(volumeId: string, idOrName: string): Promise<VolumeExport | undefined> {
+    return await ifFound(
+      this.get(`volumes/${volumeId}/exports/${idOrName}`, 'export', volumeExport),
+    );
+  }
+
+  /** A repetition with the same name and options returns the same export. */
+  async ensureExport(volumeId: string, fields: object): Promise<VolumeExport> {
+    const reply = await this.send('POST', `volumes/${volumeId}/exports`, { export: fields });
+    return Value.Parse(volumeExport, Object(reply).export);
+  }
+
+  /** For a link on this machine. */
+  async addressOf({ name, connection, problem }: VolumeExport): Promise<ExportAddress> {
+    if (connection?.protocol !== 'nbd') {
+      const message = `The export ${name} has no NBD address: ${problem ?? 'it is being changed. Try again'}`;
+      throw new Failure('conflict', 'export-unreachable', message);
+    }
+    const { uri, psk_identity, psk_key, addresses } = connection;
+    const { identityUrl } = (await this.session()).credentials;
+    return { uri: uriSeenFrom(identityUrl, uri), psk: `${psk_identity}:${psk_key}`, addresses };
   }
 
   /** When this returns, the export's clients can write no more. */
   async deleteExport(volumeId: string, id: string): Promise<void> {
     await ifFound(this.send('DELETE', `volumes/${volumeId}/exports/${id}`));
+  }
+
+  async get<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>> {
+    return await (await this.session()).get(`volumev3/${path}`, key, schema);
   }
 
   async send(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: object): Promise<unknown> {
