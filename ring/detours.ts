@@ -1,10 +1,7 @@
-/**
- * Gives entries of a change's target to other devices, when theirs turn out to have no room.
- *
- * Invariant: no partition becomes less dispersed, so the target survives what it did before.
- */
+/** Gives entries of a change's target to other devices, when theirs turn out to have no room. */
+import { assert } from '#common';
 import type { RingDevice } from './device.ts';
-import { machineOf } from './machines.ts';
+import { largestGroup, machineOf } from './machines.ts';
 import { Ring, tableOf } from './placement.ts';
 import { type DeviceSpace, Relief } from './relief.ts';
 
@@ -70,6 +67,13 @@ export function withDetours(
     if (chosen === undefined) continue;
     row[partition] = chosen;
     count += 1;
+    const after = rows.flatMap((one) => target.devices[one[partition] ?? -1] ?? []);
+    // Invariant: no partition becomes less dispersed, so the target survives what it did before.
+    for (const domainOf of tiersOf(driveOf))
+      assert(
+        largestGroup(after.map(domainOf)) <= largestGroup(owners.map(domainOf)),
+        'a detour crowds no failure domain',
+      );
   }
   return count === 0 ? undefined : new Ring({ ...target, rows: replicas, tables });
 }
@@ -80,6 +84,13 @@ const isInPlace = (ring: Ring, { partition, width, device }: Entry, index: numbe
     (row, at) => row[partition] === device && (width === undefined || at === index),
   );
 
+const tiersOf = (driveOf: DetourOptions['driveOf']): ((one: RingDevice) => number | string)[] => [
+  ({ region }) => region,
+  ({ region, zone }) => `${region}/${zone}`,
+  machineOf,
+  ({ id }) => driveOf(id),
+];
+
 /** A domain may grow to the size of the one that shrinks, but never to a majority. */
 function keepsDispersion(
   owners: readonly RingDevice[],
@@ -87,13 +98,7 @@ function keepsDispersion(
   driveOf: DetourOptions['driveOf'],
 ): boolean {
   if (owners.some(({ id }) => id === to.id)) return false;
-  const tiers: ((device: RingDevice) => unknown)[] = [
-    ({ region }) => region,
-    ({ region, zone }) => `${region}/${zone}`,
-    machineOf,
-    ({ id }) => driveOf(id),
-  ];
-  return tiers.every((domainOf) => {
+  return tiersOf(driveOf).every((domainOf) => {
     const sizeOf = (device: RingDevice) =>
       owners.filter((one) => domainOf(one) === domainOf(device)).length;
     const grown = sizeOf(to) + 1;

@@ -5,8 +5,6 @@
  * 2. All tables are doubled until every device would have enough entries.
  * 3. The ring gets bulk partitions if it is to use a class of disks.
  * 4. The replicas of each half, and each table, are rebalanced.
- *
- * Invariant: the first three steps move no data, so they need no wave (`alignedWith`).
  */
 import { assert, sumOf } from '#common';
 import { type ClassSurvey, limitedTo, usedClasses, withDetectedClasses } from './classes.ts';
@@ -61,6 +59,8 @@ export function growRing({ spec: given, old, growth, ...options }: GrowthCase, b
   );
   const larger = doubled(withFirstTables(old, growth?.widths ?? []), partPower);
   const base = isDivided ? withBulkPartitions(larger) : larger;
+  // Invariant: the first three steps move no data, so they need no wave (`alignedWith`).
+  assert(keepsOwners(old, base), 'a doubled ring has each replica on its former device');
   const buildHalf = (name: DiskClass) =>
     build({ ...specOf(name), partPower }, halvesOf(base)[name]);
   const built = buildHalf('ssd');
@@ -97,6 +97,13 @@ export function alignedWith(ring: Ring, other: Ring): Ring {
 /** Whether it has what release 0.6 would ignore or misread. */
 export const isGrown = ({ tables, doublings, classes }: Ring): boolean =>
   tables.length + doublings > 0 || classes !== undefined;
+
+function keepsOwners(old: Ring, larger: Ring): boolean {
+  const times = larger.partPower - old.partPower;
+  return old.rows.every((row, at) =>
+    larger.rows[at]?.subarray(0, row.length << times).every((id, one) => id === row[one >>> times]),
+  );
+}
 
 function partPowerFor({ devices, replicas }: RingSpec): number {
   const weights = devices.flatMap(({ weight }) => (weight > 0 ? weight : []));
