@@ -1,7 +1,5 @@
 /** The rings and maps that a ring change passes through. Pure. */
-import type { Replicator } from '#replicator';
 import { decodeRingFile, encodeRingFile, Ring, removedMark } from '#ring';
-import type { RingProgress } from '../call-types.ts';
 import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { ChangeFile } from '../folder/change-file.ts';
 
@@ -22,18 +20,6 @@ export const isActive = (
   change: ChangeFile | undefined,
 ): change is ChangeFile & { state: 'running' | 'undoing' } =>
   change?.state === 'running' || change?.state === 'undoing';
-
-type Passes = Pick<ReturnType<Replicator['status']>, 'moves' | 'fragments'>;
-
-/** In these passes no count of the change advances, so they must be named. */
-export function awaitedPass(
-  { next }: ClusterMap,
-  { moves, fragments, isReleasing }: Passes & { readonly isReleasing: boolean },
-): RingProgress['pass'] {
-  if (next === undefined) return isReleasing ? 'old-copies' : undefined;
-  const isLast = moves.settled === moves.partitions && !fragments.settled;
-  return isLast && fragments.codes.length > 0 ? 'fragments' : undefined;
-}
 
 /** Whether a device that the change removes has already left `ring`. */
 export function hasDroppedDevice(change: ChangeFile, ring: Ring): boolean {

@@ -28,8 +28,8 @@ import type { ClusterMap } from '../cluster-map.ts';
 import { widthOf } from './code-width.ts';
 import { withDriveZones } from './drive-zones.ts';
 import type { DeviceDisks, DriveOf } from './hardware.ts';
-import { balancingShare, findShortage } from './plan-space.ts';
 import { exposureOf } from './ring-exposure.ts';
+import { balancingShare, findShortage } from './space.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
 /** Spreading over zones comes before balance. */

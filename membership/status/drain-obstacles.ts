@@ -18,8 +18,8 @@ import {
 import { deviceName } from '../folder/device-name.ts';
 import { weightedDevices } from '../ring/code-width.ts';
 import { domainsOf, nodesByDevice } from '../ring/failure-domains.ts';
-import { fileSystemOf } from '../ring/hardware.ts';
 import { exposureOf } from '../ring/ring-exposure.ts';
+import { fileSystemsOf, fullPercentMax, isOverfilled } from '../ring/space.ts';
 import { judgeChange, type RingChangeCase } from './survival.ts';
 
 /** By ring ID. */
@@ -31,7 +31,6 @@ export interface ChangingRings {
   readonly growth?: Growth | undefined;
 }
 
-const fullPercentMax = 85;
 /** As when members join: spreading over zones comes before balance. */
 const overload = 10;
 
@@ -100,13 +99,10 @@ export function findSpaceObstacle(change: RingChangeCase): string | undefined {
       sumOf(holders.map(([id]) => before.get(id) ?? 0));
     return (id: number) => totalBytes * ((after.get(id) ?? 0) - (before.get(id) ?? 0));
   });
-  for (const group of Map.groupBy(living, ([id, one]) => fileSystemOf(id, one)).values()) {
-    const devices = group.map(([, one]) => one);
-    const arriving = sumOf(group.map(([id]) => Math.max(0, ...estimates.map((of) => of(id)))));
-    const used = sumOf(devices.map(({ usedBytes }) => usedBytes));
-    const free = Math.min(...devices.map(({ freeBytes }) => freeBytes));
-    if (!(arriving > 0) || 100 * (used + arriving) <= fullPercentMax * (used + free)) continue;
-    const ids = group.map(([id]) => id);
+  for (const fileSystem of fileSystemsOf(sites.disks)) {
+    const { ids } = fileSystem;
+    const arriving = sumOf(ids.map((id) => Math.max(0, ...estimates.map((of) => of(id)))));
+    if (!isOverfilled(fileSystem, arriving)) continue;
     const node = nodesByDevice(sites.nodes).get(ids[0] ?? -1)?.name ?? 'controller';
     return `${ids.map(deviceName).join(', ')} on ${node} would receive ${renderBytes(Math.round(arriving))} and be more than ${fullPercentMax} % full`;
   }
