@@ -24,7 +24,9 @@ export class ChangingCluster {
   readonly cluster: Cluster;
   readonly replicator: Replicator;
   readonly membership: Membership;
-  readonly change: RingChange;
+  change: RingChange;
+  /** What the ring change has stored. */
+  file: ChangeFile | undefined;
   readonly data: Buffer;
   readonly ids: string[] = [];
   /** The releases of the other machines. */
@@ -32,12 +34,12 @@ export class ChangingCluster {
   private nowMs = 0;
 
   /** Each machine is a zone, and by default has one device. */
-  constructor(weights: readonly number[], machineOf = (id: number) => id) {
+  constructor(weights: readonly number[], machineOf = (id: number) => id, replicas = 3) {
     const devices = weights.map((weight, id) => ({
       ...{ id, weight, device: `d${id + 1}` },
       ...{ region: 1, zone: machineOf(id), ip: `10.0.0.${machineOf(id)}`, port: 1 },
     }));
-    const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }));
+    const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas, overload: 0, devices }));
     this.world = new ReplicatorFixture({ devices: weights.length, ring });
     this.data = this.world.random.bytes(5_000);
     [this.cluster, this.replicator] = [this.world.cluster(), this.world.replicator()];
@@ -54,10 +56,16 @@ export class ChangingCluster {
     const { membership, replicator } = this;
     membership.followedBy([this.cluster, replicator]);
     membership.peerReleases.push(() => this.releases);
-    let file: ChangeFile | undefined;
-    const store = { load: () => file, save: (change: ChangeFile) => (file = change) };
+    this.change = this.restart();
+  }
+
+  /** The ring change forgets all that it has not stored. */
+  restart(): RingChange {
+    const { membership, replicator } = this;
+    const store = { load: () => this.file, save: (change: ChangeFile) => (this.file = change) };
     const log = silentLogger;
     this.change = new RingChange({ store, membership, replicator, partitionsMax, log });
+    return this.change;
   }
 
   get parts(): RingCallsParts {
