@@ -160,9 +160,9 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'a ring change lets old owners go before new ones are filled',
-    file: 'membership/ring/ring-change.ts',
-    from: 'const wave = nextWave(ring, goal, { partitionsMax, dead, space });',
-    to: 'const wave = undefined as Ring | undefined;',
+    file: 'membership/ring/next-action.ts',
+    from: 'const next = nextWave(ring, goal, { partitionsMax, dead, space });',
+    to: 'const next = undefined as Ring | undefined;',
   },
   {
     name: 'a stand-in that agrees keeps its rows',
