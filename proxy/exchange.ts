@@ -5,6 +5,7 @@ import type { AccessTrace } from './access/decision.ts';
 import type { Arrival } from './admission/find-payer.ts';
 import type { BodyPace, Turn } from './admission/turn.ts';
 import type { Identity } from './authenticator.ts';
+import type { Deletion } from './request-log/blocks.ts';
 
 export interface ExchangeBody extends BodySource {
   /** `Content-Length`; undefined for a chunked body. */
@@ -64,6 +65,7 @@ export interface Exchange {
 /** What a dialect has learned about a request, for the request log. */
 export interface Trace extends AccessTrace {
   operation?: string | undefined;
+  deletions?: Deletion[];
   /** The call of IAM or STS, which are all one `operation`. */
   queryAction?: string;
   /** Settles when work has ended that goes on if the client leaves. It never rejects. */

@@ -7,6 +7,16 @@ import { Failure } from '#common/failure';
 export const requestStreams = ['authenticated', 'busy', 'anonymous'] as const;
 export type RequestStream = (typeof requestStreams)[number];
 
+export type Deletion = readonly [
+  effect: 'destroyed' | 'marker-added' | 'marker-removed',
+  bucket: string,
+  object: string,
+  version: string,
+];
+
+/** The `api` of a record that is no request, but a deletion by a lifecycle rule. */
+export const byLifecycle = 'lifecycle';
+
 /** What only some requests have. */
 export interface RareFields {
   /** Without the query, which may hold a signature. */
@@ -22,6 +32,8 @@ export interface RareFields {
   is_aborted?: true;
   /** The action, bucket and name of further objects, as in a copy or a bulk deletion. */
   others?: readonly (readonly [action: string, bucket: string, object: string])[];
+  /** The versions and delete markers that it removed or added. */
+  deletions?: readonly Deletion[];
 }
 
 /** Texts that do not apply are empty. */

@@ -2,6 +2,7 @@
 
 import type { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
+import { addressMatcher } from './addresses.ts';
 import type { RequestRecord } from './blocks.ts';
 
 export interface RequestFilter {
@@ -14,6 +15,7 @@ export interface RequestFilter {
   /** The start of an object's name. */
   readonly prefix?: string | undefined;
   readonly action?: string | undefined;
+  /** An IP address or a network. */
   readonly address?: string | undefined;
   /** Such as `403`, or `5xx` for a class. */
   readonly status?: string | undefined;
@@ -30,11 +32,11 @@ export const digestOfHash = (hex: string): string => `sha256:${hex.slice(0, 16)}
 
 /** False if no record of the block with this JSON matches. Much cheaper than parsing it. */
 export function mayMatch(json: Buffer, filter: RequestFilter): boolean {
-  const { id, key, user, project, bucket, prefix, address, refused } = filter;
+  const { id, key, user, project, bucket, prefix, refused } = filter;
   const has = (text: string | undefined) =>
     text === undefined || json.includes(JSON.stringify(text).slice(1, -1));
   return (
-    [id, user, project, bucket, prefix, address].every(has) &&
+    [id, user, project, bucket, prefix].every(has) &&
     (key === undefined || has(key) || has(keyDigest(key))) &&
     (refused !== true || has('refusal'))
   );
@@ -55,17 +57,22 @@ export function matcherOf(filter: RequestFilter): (record: RequestRecord) => boo
   };
   const isWanted = (does: string, inBucket: string, object: string) =>
     isAction(does) && isAmong(bucket, inBucket) && object.startsWith(prefix);
+  const isFrom = address === undefined ? () => true : addressMatcher(address);
   const isInSpan = (atMs: number) => atMs >= sinceMs && atMs <= untilMs;
   return (one) =>
     isAmong(id, one.id) &&
     (isAmong(key, one.key, one.session) || one.key === digest) &&
     isAmong(user, one.user, one.user_id) &&
     isAmong(project, one.project, one.project_id) &&
-    isAmong(address, one.address) &&
+    isFrom(one.address) &&
     String(one.status).startsWith(status) &&
     (refused !== true || one.refusal !== undefined) &&
     one.total_ms >= slowerMs &&
     (isWanted(one.action, one.bucket, one.object) ||
-      one.others?.some((other) => isWanted(...other)) === true) &&
+      one.others?.some((other) => isWanted(...other)) === true ||
+      one.deletions?.some(
+        ([did, inBucket, object]) =>
+          did === 'destroyed' && isWanted('DeleteObjectVersion', inBucket, object),
+      ) === true) &&
     isInSpan(Date.parse(one.time));
 }

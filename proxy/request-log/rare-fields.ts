@@ -4,13 +4,15 @@ import { isFailure } from '#common';
 import { arnOf, type Refusal } from '../access/decision.ts';
 import { describeCaller, describeDecision } from '../access/explain/describe.ts';
 import type { Ended, Exchange } from '../exchange.ts';
+import { withoutSignatures } from '../s3/request/without-signatures.ts';
 import type { RareFields } from './blocks.ts';
 
 /** Clients choose most of a record, so each text is cut. No valid object name is longer. */
 const textLengthMax = 1_024;
 
+/** A link whose `?` was percent-encoded has its signature in the object's name. */
 export const cut = (text: string): string =>
-  text.length > textLengthMax ? text.slice(0, textLengthMax) : text;
+  withoutSignatures(text.length > textLengthMax ? text.slice(0, textLengthMax) : text);
 
 /** The one that the client got. */
 export const requestIdOf = ({ exchange, reply }: Ended): string | number =>
@@ -21,18 +23,26 @@ export const pathOf = ({ url }: Exchange): string => cut(url.split('?', 1)[0] ??
 
 export function rareFieldsOf(ended: Ended): RareFields | undefined {
   const { trace, reply, isAborted } = ended;
-  const { caller, others, isGranted } = trace;
+  const { caller, others, deletions, isGranted } = trace;
   const isRefusal = isRefused(ended);
   // A missing object is an ordinary answer.
   const hasFailed = isRefusal || (reply.status >= 400 && reply.status !== 404);
-  if (!(hasFailed || isAborted || isGranted || others || caller?.session)) return undefined;
+  if (!(hasFailed || isAborted || isGranted || others || deletions || caller?.session))
+    return undefined;
   return {
     ...(hasFailed && { path: pathOf(ended.exchange), reason: cut(errorOf(ended)) }),
     ...(isRefusal && (trace.refusal ? ofRefusal(trace.refusal, ended.exchange) : { refusal: {} })),
     ...(caller?.session && { session: caller.accessKey ?? '' }),
     ...(isGranted && { is_signed_link: true }),
     ...(isAborted && { is_aborted: true }),
-    ...(others && { others }),
+    ...(others && {
+      others: others.map(([does, bucket, key]) => [does, bucket, withoutSignatures(key)] as const),
+    }),
+    ...(deletions && {
+      deletions: deletions.map(
+        ([did, bucket, key, id]) => [did, bucket, withoutSignatures(key), id] as const,
+      ),
+    }),
   };
 }
 

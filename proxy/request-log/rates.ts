@@ -1,6 +1,6 @@
 /** The rates of the last seconds by project, bucket and key, from the request log's own blocks. */
 import type { Clock } from '#common';
-import { type Block, type RequestRecord, recordsIn, textOf } from './blocks.ts';
+import { type Block, byLifecycle, type RequestRecord, recordsIn, textOf } from './blocks.ts';
 
 export const ratesSpanMs = 10_000;
 export const rateGroups = ['project', 'bucket', 'key'] as const;
@@ -119,7 +119,8 @@ export async function tallyBlocks(recent: readonly Block[], clock: Clock): Promi
   const tallying = new Tallying();
   for (const block of sample) {
     const json = textOf(block);
-    for (const record of recordsIn(json)) if (record.time >= since) count(tallying, record, weight);
+    for (const record of recordsIn(json))
+      if (record.time >= since && record.api !== byLifecycle) count(tallying, record, weight);
     if (json.length > smallBlockBytes) await clock.sleep(1);
   }
   return tallying.result(step > 1);

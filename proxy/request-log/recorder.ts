@@ -7,7 +7,13 @@ import type { Clock, Timer } from '#common';
 import { type SlowCalls, slowCallMsMin } from '#common/work/slow-calls';
 import type { Identity } from '../authenticator.ts';
 import type { Ended, Trace } from '../exchange.ts';
-import { type CallerRow, encodeBlock, type RequestStream } from './blocks.ts';
+import {
+  byLifecycle,
+  type CallerRow,
+  type Deletion,
+  encodeBlock,
+  type RequestStream,
+} from './blocks.ts';
 import { digestOfHash } from './filter.ts';
 import { cut, rareFieldsOf, requestIdOf } from './rare-fields.ts';
 
@@ -16,6 +22,14 @@ export interface RecorderParts {
   readonly slowCalls: SlowCalls;
   /** Must not reject, or wait for a disk. */
   keep(stream: RequestStream, block: Buffer): Promise<void> | void;
+}
+
+export interface Expiry {
+  readonly action: 'DeleteObject' | 'AbortMultipartUpload';
+  readonly account: string;
+  readonly bucket: string;
+  readonly object: string;
+  readonly deletion?: Deletion | undefined;
 }
 
 const flushMs = 2_000;
@@ -84,9 +98,7 @@ export class RequestRecorder {
     const rareSize = rare === undefined ? 0 : JSON.stringify(rare).length;
     const size = recordSizeMin + account.length + bucket.length + object.length + rareSize;
     const stream = this.chooseStream(trace, size, endedMs);
-    const batch = this.open.get(stream) ?? this.begin(stream, nowMs);
-    if (nowMs > batch.lastMs) batch.lastMs = nowMs;
-    else if (nowMs < batch.firstMs) batch.firstMs = nowMs;
+    const batch = this.batchAt(stream, nowMs);
     // In the order of `recordsIn`.
     batch.values.push(
       batch.indexOf(caller?.identity),
@@ -115,6 +127,21 @@ export class RequestRecorder {
     if (batch.size >= batchSizeMax) void this.close(stream, batch);
   }
 
+  /** Records what a lifecycle rule has deleted. Rules have an allowance of their own. */
+  addExpiry({ action, account, bucket, object, deletion }: Expiry): void {
+    const { clock } = this.parts;
+    const nowMs = Math.floor(clock.nowUs() / 1000);
+    const rare = deletion === undefined ? 0 : { deletions: [deletion] };
+    const size = recordSizeMin + object.length + JSON.stringify(rare).length;
+    const stream = this.spend(`${byLifecycle} ${account}`, size, clock.monotonicMs());
+    const batch = this.batchAt(stream, nowMs);
+    // It has no caller, ID, key, address, sizes or durations.
+    const what = [byLifecycle, 'DELETE', action, 204, '', '', account, bucket, cut(object)];
+    batch.values.push(-1, nowMs - batch.baseMs, '', ...what, ...Array(7).fill(0), '', rare);
+    batch.size += size;
+    if (batch.size >= batchSizeMax) void this.close(stream, batch);
+  }
+
   /** Hands on what it holds. */
   async flush(): Promise<void> {
     this.timer?.cancel();
@@ -125,15 +152,29 @@ export class RequestRecorder {
   private chooseStream(trace: Trace, size: number, nowMs: number): RequestStream {
     const identity = trace.caller?.identity;
     if (identity === undefined && trace.isGranted !== true) return 'anonymous';
+    return this.spend(
+      identity ? (identity.projectId ?? identity.userId) : trace.account,
+      size,
+      nowMs,
+    );
+  }
+
+  private spend(project: string | undefined, size: number, nowMs: number): RequestStream {
     if (nowMs - this.periodStartMs >= periodMs) {
       this.usedSizes.clear();
       this.periodStartMs = nowMs;
     }
-    const project = identity ? (identity.projectId ?? identity.userId) : trace.account;
     const used = (this.usedSizes.get(project) ?? 0) + size;
     if (used > allowedSize) return 'busy';
     this.usedSizes.set(project, used);
     return 'authenticated';
+  }
+
+  private batchAt(stream: RequestStream, nowMs: number): OpenBatch {
+    const batch = this.open.get(stream) ?? this.begin(stream, nowMs);
+    if (nowMs > batch.lastMs) batch.lastMs = nowMs;
+    else if (nowMs < batch.firstMs) batch.firstMs = nowMs;
+    return batch;
   }
 
   private begin(stream: RequestStream, nowMs: number): OpenBatch {

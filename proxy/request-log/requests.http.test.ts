@@ -3,6 +3,7 @@ import { createHash, createHmac } from 'node:crypto';
 import * as http from 'node:http';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger, systemClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { askIam, createIamUser, signerOf } from '../s3/testing/iam-client.ts';
@@ -14,6 +15,7 @@ import {
 } from '../s3/testing/s3-test-server.ts';
 import { type Call, send, signCall } from '../s3/testing/signed-client.ts';
 import { memoryRequestLog } from '../testing/request-log.ts';
+import { addressMatcher } from './addresses.ts';
 import { ratesOf } from './rates.ts';
 
 const { recorder, find, log } = memoryRequestLog();
@@ -191,4 +193,57 @@ test('the rates come from the same records', async () => {
   expect(rates.key).toContainEqual(
     expect.objectContaining({ name: blueKey.accessKey, user: 'blue' }),
   );
+});
+
+test('a record says whether a deletion can be undone', async () => {
+  const versioning = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
+  await send(world, { method: 'PUT', path: '/ledger' });
+  await send(world, { method: 'PUT', path: '/ledger?versioning', body: versioning });
+  const ids: string[] = [];
+  for (const body of 'abc') {
+    const { headers } = await send(world, { method: 'PUT', path: '/ledger/k', body });
+    ids.push(String(headers['x-amz-version-id']));
+  }
+  const hidden = (await byS3({ method: 'DELETE', path: '/ledger/k' })).deletions?.[0];
+  expect(hidden?.[0]).toBe('marker-added');
+  const named = [hidden?.[3], ids[0]].map(
+    (id) => `<Object><Key>k</Key><VersionId>${id}</VersionId></Object>`,
+  );
+  const body = `<Delete>${named.join('')}</Delete>`;
+  const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
+  const records = [
+    await byS3({ method: 'POST', path: '/ledger?delete', body, headers }),
+    await byS3({ method: 'DELETE', path: `/ledger/k?versionId=${ids[1]}` }),
+    await bySwift(`/ledger/k?version-id=${ids[2]}`, { method: 'DELETE', headers: token }),
+    await byS3({ method: 'DELETE', path: `/ledger/k?versionId=${ids[1]}` }),
+  ];
+  expect(records.flatMap(({ deletions = [] }) => deletions).toSorted()).toEqual(
+    [
+      ...ids.map((id) => ['destroyed', 'ledger', 'k', id]),
+      ['marker-removed', 'ledger', 'k', hidden?.[3]],
+    ].toSorted(),
+  );
+  expect(await find({ bucket: 'ledger', action: 'DeleteObjectVersion' })).toHaveLength(3);
+});
+
+test('a link that was escaped leaves no signature in the log', async () => {
+  const link = '?X-Amz-Expires=60&X-Amz-Signature=abc123&temp_url_sig=abc123&Signature=abc123';
+  for (const rest of [encodeURIComponent(link), encodeURIComponent(encodeURIComponent(link))]) {
+    const answer = await fetch(`${world.endpoint}/papers/a${rest}`);
+    await answer.arrayBuffer();
+    const record = JSON.stringify(await recordOf(answer.headers.get('x-amz-request-id')));
+    expect([record.includes('abc123'), record.includes('X-Amz-Expires')]).toEqual([false, true]);
+  }
+});
+
+test('a search takes a network, and any spelling of an address', async () => {
+  const { id } = await byS3({ path: '/papers/a' });
+  const isFound = async (address: string) => (await find({ id, address })).length > 0;
+  const same = ['127.0.0.0/8', '::ffff:127.0.0.1', '[::FFFF:7f00:1]', ' 127.0.0.1'];
+  for (const address of [...same, '127.0.0.2', '10.0.0.0/8'])
+    expect(await isFound(address), address).toBe(same.includes(address));
+  const logged = ['2001:db8::1', '2001:db8::1%eth0', '2001:db8::2', ''];
+  expect(logged.filter(addressMatcher('2001:0DB8:0:0:0:0:0:1'))).toEqual(logged.slice(0, 2));
+  expect(['::ffff:10.1.2.3'].every(addressMatcher('10.0.0.0/8'))).toBe(true);
+  await expect(isFound('127.0.0')).rejects.toThrow(withCode('bad-input'));
 });

@@ -177,7 +177,9 @@ function renderLine(line: AccessLine, nowUs: number): string {
     requester,
     request.requestId,
     operationLabel(line),
-    request.key === '' ? '-' : encodeURIComponent(request.key).replaceAll('%2F', '/'),
+    request.key === ''
+      ? '-'
+      : encodeURIComponent(withoutSignatures(request.key)).replaceAll('%2F', '/'),
     quoted(`${method} ${withoutSignatures(url)} HTTP/1.1`),
     status,
     errorCode ?? '-',

@@ -1,5 +1,6 @@
 /** The records of the request log as text. */
 import { renderBytes } from '#common/amounts';
+import { byLifecycle } from '#proxy/request-log/blocks';
 import { renderFields } from '../table.ts';
 import type { FoundRequest, Source } from './merged-logs.ts';
 
@@ -15,13 +16,38 @@ export const requestHeadings = [
 export function rowsOf(one: FoundRequest): string[][] {
   const { time, id, key, address, action, method, others = [] } = one;
   const sizes = [one.received_bytes, one.sent_bytes].map(renderBytes);
-  const head = [time, id, callerOf(one), key || '-', address || '-', statusOf(one), ...sizes];
+  const head = [
+    time,
+    id || '-',
+    callerOf(one),
+    key || '-',
+    address || '-',
+    statusOf(one),
+    ...sizes,
+  ];
   const timing = [renderMs(one.total_ms), mainWait(one)];
   const blank = [...head, ...timing].map(() => '');
+  const named = withEffects(one);
   return [
-    [...head, ...timing, action || method, objectOf(one)],
-    ...others.map(([does, bucket, object]) => [...blank, does, `${bucket}/${object}`]),
+    [...head, ...timing, action || method, named(objectOf(one))],
+    ...others.map(([does, bucket, object]) => [...blank, does, named(`${bucket}/${object}`)]),
   ];
+}
+
+const effects = {
+  destroyed: 'destroyed version',
+  'marker-added': 'added delete marker',
+  'marker-removed': 'removed delete marker',
+};
+
+/** Adds to an object's name what the request did to its versions, the first time that it is named. */
+function withEffects({ deletions = [] }: FoundRequest): (name: string) => string {
+  const byName = Map.groupBy(deletions, ([, bucket, object]) => `${bucket}/${object}`);
+  return (name) => {
+    const done = byName.get(name)?.map(([did, , , version]) => `${effects[did]} ${version}`);
+    byName.delete(name);
+    return done === undefined ? name : `${name} (${done.join(', ')})`;
+  };
 }
 
 export const renderRequest = (one: FoundRequest): string =>
@@ -31,6 +57,9 @@ export const renderRequest = (one: FoundRequest): string =>
     machine: one.machine || undefined,
     request: `${one.action || one.method} ${objectOf(one)} (${one.api}, ${one.method})`,
     also: one.others?.map(([does, bucket, object]) => `${does} ${bucket}/${object}`).join(', '),
+    versions: one.deletions
+      ?.map(([did, bucket, object, version]) => `${effects[did]} ${version} of ${bucket}/${object}`)
+      .join(', '),
     status: statusOf(one),
     because: one.reason,
     user: callerOf(one),
@@ -51,7 +80,9 @@ const statusOf = ({ status, is_aborted }: FoundRequest) =>
 const objectOf = ({ bucket, object, path = '-' }: FoundRequest) =>
   bucket === '' ? path : `${bucket}/${object}`;
 
-function callerOf({ user, user_id, project, project_id, is_signed_link }: FoundRequest): string {
+function callerOf(one: FoundRequest): string {
+  const { user, user_id, project, project_id, is_signed_link } = one;
+  if (one.api === byLifecycle) return 'lifecycle rule';
   if (user === '' && user_id === '') return is_signed_link ? 'signed link' : 'anonymous';
   return `${project || project_id}:${user || user_id}`;
 }

@@ -1,7 +1,8 @@
 /** `pileus requests`: searches the request logs of all members. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { Failure } from '#common/failure';
+import { Failure, isFailure } from '#common/failure';
+import { addressMatcher } from '#proxy/request-log/addresses';
 import { keyDigest, type RequestFilter } from '#proxy/request-log/filter';
 import { runnable } from '../../hints.ts';
 import {
@@ -42,6 +43,16 @@ function statusArgument(text: string): string {
   throw new InvalidArgumentError('Give a status such as 403, or a class such as 5xx.');
 }
 
+function addressArgument(text: string): string {
+  try {
+    addressMatcher(text);
+    return text;
+  } catch (error) {
+    if (!isFailure(error, 'invalid')) throw error;
+    throw new InvalidArgumentError('Give an IP address, or a network such as 10.0.0.0/8.');
+  }
+}
+
 export function requestsCommand(): Command {
   return cloudCommand('requests', 'search the S3 and Swift requests of all members, oldest first')
     .addOption(new Option('--id <id>', 'all about the request with this ID').conflicts('follow'))
@@ -50,8 +61,15 @@ export function requestsCommand(): Command {
     .option('--project <name>', 'only callers of this project, by name or ID')
     .option('--bucket <name>', 'only this bucket or container')
     .option('--prefix <text>', 'only objects whose names start with this')
-    .option('--action <name>', 'only this operation, such as DeleteObject')
-    .option('--address <address>', "only this client's IP address")
+    .option(
+      '--action <name>',
+      'only this operation, such as DeleteObject; DeleteObjectVersion finds destroyed versions',
+    )
+    .option(
+      '--address <address>',
+      'only this IP address, or network such as 10.0.0.0/8',
+      addressArgument,
+    )
     .option('--status <status>', 'only this status, such as 403 or 5xx', statusArgument)
     .option('--refused', 'only requests that were refused access')
     .option(

@@ -9,6 +9,7 @@ import {
   ruleNoLongerApplies,
   storageClassField,
 } from '#objects';
+import { deletionOf } from '../../request-log/deletions.ts';
 import { lifecycleDocument } from '../config/lifecycle.ts';
 import { replicationDocument } from '../config/replication.ts';
 import { BacklogFull } from '../notify/notifier.ts';
@@ -52,7 +53,7 @@ function awaitsReplication(details: DeletionCandidate): boolean {
 
 /** False when it is no longer due. */
 export async function expire(
-  { objects, notifier, skipped }: LifecycleContext,
+  { objects, notifier, requests, skipped }: LifecycleContext,
   { container, name, ...version }: LifecycleCandidate,
   isDue: (details: DeletionCandidate) => boolean,
   newerCountedMax = 0,
@@ -61,9 +62,13 @@ export async function expire(
     hasSameRules(container, details.container) && isDue(details) && !awaitsReplication(details);
   try {
     const subject = { by: 'lifecycle', container, key: name, ...version } as const;
-    await notifier.deleting(subject, 'LifecycleExpiration', () =>
+    const outcome = await notifier.deleting(subject, 'LifecycleExpiration', () =>
       objects.objects.delete({ container, name }, { onlyIf, newerCountedMax, ...version }),
     );
+    const deletion = deletionOf({ container, name }, version.versionId, outcome);
+    const where = { account: container.account, bucket: container.name, object: name };
+    if (outcome.existed || deletion)
+      requests?.addExpiry({ action: 'DeleteObject', ...where, deletion });
     return true;
   } catch (error) {
     if (isConcurrentChange(error)) return false;

@@ -1,6 +1,7 @@
 /** The context shared by the lifecycle phases. */
 import type { Clock, Gate, Logger } from '#common';
 import type { ObjectService, Skipped } from '#objects';
+import type { RequestRecorder } from '../../request-log/recorder.ts';
 import type { Notifier } from '../notify/notifier.ts';
 import type { S3Settings } from '../settings.ts';
 
@@ -9,6 +10,7 @@ export interface LifecycleParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly notifier: Notifier;
+  readonly requests?: Pick<RequestRecorder, 'addExpiry'> | undefined;
   readonly settings: Pick<S3Settings, 'lifecycleDayS' | 'lifecycleRestS' | 'storageClasses'>;
 }
 

@@ -36,13 +36,19 @@ export async function expireUploads(
 }
 
 async function abort(
-  { objects }: LifecycleContext,
+  { objects, requests }: LifecycleContext,
   ref: Parameters<LifecycleContext['objects']['uploads']['abort']>[0],
 ): Promise<void> {
   try {
     const { account, name } = ref.container;
-    if (hasSameRules(ref.container, await objects.containers.open(account, name)))
-      await objects.uploads.abort(ref);
+    if (!hasSameRules(ref.container, await objects.containers.open(account, name))) return;
+    await objects.uploads.abort(ref);
+    requests?.addExpiry({
+      action: 'AbortMultipartUpload',
+      account,
+      bucket: name,
+      object: ref.name,
+    });
   } catch (error) {
     if (!isConcurrentChange(error)) throw error;
   }

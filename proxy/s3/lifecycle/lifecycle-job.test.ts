@@ -11,6 +11,8 @@ import {
 import { allowHandoffs } from '../../../objects/testing/allow-handoffs.ts';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { TestReplicas } from '../../../quorum/testing/world.ts';
+import type { RequestRecorder } from '../../request-log/recorder.ts';
+import { memoryRequestLog } from '../../testing/request-log.ts';
 import { BacklogFull, silentNotifier } from '../notify/notifier.ts';
 import { s3Settings } from '../settings.ts';
 import { lifecycleWork } from './lifecycle-job.ts';
@@ -31,9 +33,10 @@ function open() {
     deletions.runningMax = Math.max(deletions.runningMax, ++deletions.running);
     return await service.objects.delete(...args).finally(() => deletions.running--);
   };
-  const start = (notifier = silentNotifier) =>
+  const start = (notifier = silentNotifier, requests?: RequestRecorder) =>
     lifecycleWork({
       ...parts,
+      requests,
       notifier,
       objects: { ...service, objects: { ...service.objects, delete: remove } },
       settings: { ...defaultsOf(s3Settings), lifecycleDayS: 1 },
@@ -63,6 +66,28 @@ test('a large bucket expires many objects at once, and resumes after a restart',
   expect((await usage()).objects).toBe(100);
   expect(await start().step(signal)).toBe('idle');
   expect((await usage()).objects).toBe(0);
+});
+
+test('the request log has what the rules deleted', async () => {
+  const { clock, start, bucket } = open();
+  await bucket('plain', expiration, 1);
+  await bucket('versioned', noncurrent, 1, { versioning: 'enabled' });
+  await clock.advance(3_000);
+  const { recorder, find, log } = memoryRequestLog();
+  const work = start(silentNotifier, recorder);
+  while ((await work.step(signal)) === 'busy');
+  const same = {
+    api: 'lifecycle',
+    action: 'DeleteObject',
+    account: 'a',
+    object: 'k0',
+    total_ms: 0,
+  };
+  expect(await find({ bucket: 'plain' })).toMatchObject([same]);
+  expect(await find({ action: 'DeleteObjectVersion' })).toMatchObject([
+    { ...same, deletions: [['destroyed', 'versioned', 'k0', expect.any(String)]] },
+  ]);
+  await log.close();
 });
 
 test('the noncurrent versions of many keys expire at once', async () => {

@@ -1,4 +1,4 @@
-/** Removes signatures from a URL, so that readers of the log cannot replay it. */
+/** Removes signatures from a URL or a name, so that readers of the log cannot replay it. */
 
 import { S3Failure } from '../reply/s3-failure.ts';
 import { decodePercent } from './query.ts';
@@ -10,7 +10,18 @@ const proofs: ReadonlySet<string> = new Set([
   'temp_url_sig',
 ]);
 
-export function withoutSignatures(url: string): string {
+/** In a link that was escaped once or more, as mail programs and templates do. */
+const escaped = new RegExp(
+  `((?:[?&;]|%(?:25)*(?:3F|26|3B))(?:${[...proofs].join('|')})(?:=|%(?:25)*3D))(?:(?!%(?:25)*26)[^&\\s])+`,
+  'gi',
+);
+
+export function withoutSignatures(text: string): string {
+  if (!text.includes('=') && !text.includes('%')) return text;
+  return withoutParameters(text).replace(escaped, '$1-');
+}
+
+function withoutParameters(url: string): string {
   const question = url.indexOf('?');
   if (question < 0) return url;
   const pieces = url

@@ -1,4 +1,5 @@
 /** POST (metadata) and DELETE of an object. */
+
 import { isFailure } from '#common';
 import {
   type Container,
@@ -7,6 +8,7 @@ import {
   type ObjectRef,
   versioningOfName,
 } from '#objects';
+import { deletionOf, traceDeletion } from '../../request-log/deletions.ts';
 import { noteDeletion, refuseOlder, writtenUs } from '../containers/synced-writes.ts';
 import { readMetadata, toFields } from '../metadata.ts';
 import { htmlType, page, refusal, textReply } from '../refusal.ts';
@@ -101,6 +103,7 @@ export const deleteObject: Operation<ObjectRequest, Container> = async (
       : { leaves: 'nothing' as const }),
     ...(versionId === undefined ? {} : { versionId }),
   });
+  traceDeletion(exchange.trace, deletionOf(ref, versionId, outcome));
   const headers: Record<string, string> = { 'Content-Type': htmlType };
   if (outcome.versionId !== undefined) headers['X-Object-Version-Id'] = outcome.versionId;
   if (versionId !== undefined && outcome.existed)

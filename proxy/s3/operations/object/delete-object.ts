@@ -1,5 +1,6 @@
 /** DeleteObject: removes a version, or adds a delete marker. A missing key is no error. */
 import { type DeleteOptions, type DeleteOutcome, isExcluded, type ObjectRef } from '#objects';
+import { deletionOf, traceDeletion } from '../../../request-log/deletions.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import { sourceVersionOf } from '../../replication/incoming-replica.ts';
 import { emptyReply } from '../../reply/reply.ts';
@@ -35,7 +36,7 @@ export function bypassesGovernance({ head }: S3Request): boolean {
 }
 
 /** Deletes one object or version for an authorized request. */
-export function removeObject(
+export async function removeObject(
   request: S3Request,
   services: S3Services,
   ref: ObjectRef,
@@ -46,11 +47,13 @@ export function removeObject(
   const isPlain = options.versionId === undefined && options.replicaOf === undefined;
   const leavesNothing = isPlain && isExcluded(container, key);
   const subject = { by: request, container, key, versionId: options.versionId };
-  return services.notifier.deleting(subject, 'ObjectRemoved', () =>
+  const outcome = await services.notifier.deleting(subject, 'ObjectRemoved', () =>
     services.objects.objects.delete(ref, {
       ...options,
       ...(leavesNothing && { leaves: 'nothing' }),
       bypassGovernance: bypassesGovernance(request),
     }),
   );
+  traceDeletion(request.trace, deletionOf(ref, options.versionId, outcome));
+  return outcome;
 }
