@@ -70,6 +70,14 @@ test.each([
   expect(answers).toEqual(status === 200 ? [all, []] : [[], all]);
 });
 
+test('only a reader of all objects under a prefix learns what compression saves there', async () => {
+  const bucket = await bucketWith({ Action: 's3:GetObject' }, 'private/*');
+  const isShown = async (prefix: string) =>
+    (await allowed(bucket, {}, prefix, ['show-saving'])).length > 0;
+  const prefixes = ['', 'priv', 'private/a', 'public/'];
+  expect(await Promise.all(prefixes.map(isShown))).toEqual([false, false, false, true]);
+});
+
 test('the source of an image or a volume is read with the address of the request', async () => {
   const Condition = { IpAddress: { 'aws:SourceIp': '10.0.0.0/8' } };
   const container = await world.objects.containers.open(

@@ -17,6 +17,8 @@ interface Requester {
 
 interface Declaration {
   readonly actions: readonly Action[];
+  /** Needed for every key under the prefix. */
+  readonly onObjects?: readonly Action[];
   /** What the work does to objects. A Deny for any key under the prefix refuses it. */
   readonly unlessDenied?: readonly Action[];
 }
@@ -36,7 +38,11 @@ const copying = [
 
 const opening = ['s3:PutBucketAcl', 's3:PutBucketPublicAccessBlock'] as const;
 
+const reading = ['s3:GetObject', 's3:GetObjectVersion'] as const;
+
 const declarations = {
+  // How well an object compresses tells of its content.
+  'show-saving': { actions: [], onObjects: reading, unlessDenied: reading },
   'list-versions': { actions: ['s3:ListBucketVersions'] },
   // The list shows what the bucket policy and the project's IAM policies say.
   'list-access': { actions: ['s3:GetBucketPolicy', 'iam:ListUsers'] },
@@ -63,7 +69,7 @@ export function controlAuthorizer({
     operation: ControlOperation,
     { account, container: name, prefix }: BucketPath & { readonly prefix: string },
   ): Promise<void> => {
-    const { actions, unlessDenied = [] }: Declaration = declarations[operation];
+    const { actions, onObjects = [], unlessDenied = [] }: Declaration = declarations[operation];
     const bucket = await objects.containers.open(account, name);
     const request = backgroundRequest(await authenticator.validateToken(token), clock);
     const permit = new Permit(request).with({
@@ -74,9 +80,10 @@ export function controlAuthorizer({
       rules: s3AccessRules(settings),
     });
     const isOwn = request.caller?.account === account;
-    const lacking = actions.find(
-      (one) => !isOwn || !permit.may(one, one.startsWith('s3:') ? bucket : undefined),
-    );
+    const lacking =
+      actions.find(
+        (one) => !isOwn || !permit.may(one, one.startsWith('s3:') ? bucket : undefined),
+      ) ?? onObjects.find((one) => !permit.may(one, bucket, { key: prefix, isPrefix: true }));
     if (lacking !== undefined)
       throw refused(
         `This needs the permission ${lacking} for bucket ${name}. Ask a member of its project`,

@@ -140,8 +140,20 @@ export function bucketCalls(
 function versionCalls(parts: BucketCallParts) {
   const { buckets, restores } = parts.objects;
   const toList = (args: Requested) => findAuthorized(parts, args, 'list-versions');
+  const mayRead = (args: Requested) =>
+    findAuthorized(parts, args, 'show-saving').then(
+      () => true,
+      (error: unknown) => {
+        if (!isFailure(error, 'denied')) throw error;
+        return false;
+      },
+    );
   return {
-    'bucket-folder-list': async (args) => await buckets.folderUsage(await toList(args), args),
+    'bucket-folder-list': async (args) => {
+      const page = await buckets.folderUsage(await toList(args), args);
+      if (await mayRead(args)) return page;
+      return { ...page, folders: page.folders.map(({ saved_bytes: _, ...sizes }) => sizes) };
+    },
     'bucket-restore-show': async (args) => await restores.show(await toList(args)),
     'bucket-restore-plan': async (args) =>
       await restores.preview(await toList(args), args, args.after),
