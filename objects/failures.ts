@@ -59,6 +59,7 @@ export const explainedCodes: readonly string[] = [
   'versioning-needed',
   'versioning-unwanted',
   'replication-refused',
+  'quota-exceeded',
 ] satisfies ObjectFailureCode[];
 
 /** Codes that pass through from the cluster client and its limits. */

@@ -1,5 +1,5 @@
 /** Claims on quotas. Each worker finds a write's limits, and the main thread has the meters. */
-import type { ThreadCalls } from '#common';
+import { renderBytes, type ThreadCalls } from '#common';
 import type { AccountService, PolicyUsage } from '../accounts/account-service.ts';
 import type { RecentUsage } from '../accounts/recent-usage.ts';
 import {
@@ -35,6 +35,7 @@ interface Scope {
 interface Request {
   readonly account: string;
   readonly container: CountedContainer | undefined;
+  readonly bucket: string;
   readonly scopes: readonly Scope[];
   readonly amount: Amount;
 }
@@ -82,7 +83,8 @@ export class Quotas implements QuotaService {
     if (scopes.length === 0) return unlimitedClaim;
     options?.authorize?.();
     const container = 'id' in place ? countedOf(place) : undefined;
-    const claim = new HeldQuota(this.parts.threads, { account, container, scopes });
+    const bucket = 'id' in place ? place.name : '';
+    const claim = new HeldQuota(this.parts.threads, { account, container, bucket, scopes });
     await claim.add(need);
     return claim;
   }
@@ -208,10 +210,17 @@ class HeldQuota implements QuotaClaim {
   }
 }
 
-function quotaExceeded({ account }: Request, { policy }: Scope, { of, limit, used }: Excess) {
-  const owner = policy === null ? 'bucket' : 'project';
+const sizes: Record<keyof Amount, (limit: number) => string> = {
+  bytes: renderBytes,
+  objects: (limit) => `${limit} ${limit === 1 ? 'object' : 'objects'}`,
+  entries: (limit) =>
+    `${limit} entries (objects, versions, parts and buckets), which its quota of bytes implies`,
+};
+
+function quotaExceeded({ bucket }: Request, { policy }: Scope, { of, limit }: Excess) {
+  const owner = policy === null ? `bucket ${bucket}` : 'the project';
   const message =
-    `The write would exceed the ${owner}'s quota of ${limit} ${of}${policy ? ` in the storage policy ${policy}` : ''}. ` +
-    'Delete objects, noncurrent versions or unfinished uploads, or ask for a higher quota';
-  return objectFailure('quota-exceeded', message, { facts: { account, used } });
+    `The quota of ${owner}${policy ? ` in the storage policy ${policy}` : ''} is ${sizes[of](limit)}, and this write would exceed it. ` +
+    'Delete objects, noncurrent versions or incomplete multipart uploads, or ask for a higher quota';
+  return objectFailure('quota-exceeded', message);
 }

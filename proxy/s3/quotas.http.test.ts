@@ -47,6 +47,7 @@ test('versions and parts count, and every view shows the same figure', async () 
   for (const code of [undefined, undefined, 'QuotaExceeded'])
     expect((await s3('PUT', '/box/same', { body })).code).toBe(code);
   expect((await swift('PUT', '/box/same', { body })).status).toBe(413);
+  expect((await s3('PUT', '/box/same', { body })).text).toContain('quota of the project is 35 B,');
   expect([
     await used(),
     Number((await swift('HEAD', '/box')).headers.get('x-container-bytes-used')),

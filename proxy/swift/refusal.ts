@@ -202,7 +202,7 @@ export function isSuccess({ status }: Reply): boolean {
 export function renderFailure(error: unknown): Reply {
   if (error instanceof RenderedFailure) return error.reply;
   if (isFailure(error) && error.code === 'quota-exceeded')
-    return textReply(413, 'Upload exceeds quota.');
+    return textReply(413, `Upload exceeds quota. ${error.message}.`);
   if (isFailure(error) && ['version-locked', ...explainedCodes].includes(error.code))
     return textReply(statusOf(error), `${error.message}.`);
   if (error instanceof SwiftRefusal && error.text !== '')

@@ -23,7 +23,10 @@ describe('quotas', () => {
     });
     await client.put(`${path}/a`, '12345');
     const over = await client.request('PUT', `${path}/b`, { body: '123456' });
-    expect([over.status, over.text]).toEqual([413, 'Upload exceeds quota.']);
+    expect([over.status, over.text]).toEqual([
+      413,
+      expect.stringMatching(/^Upload exceeds quota\. The quota of bucket \S+ is \d+ B, /),
+    ]);
     const headers = { 'X-Copy-From': `${path}/a`, 'X-Fresh-Metadata': 'true' };
     expect(await client.status('PUT', `${path}/b`, { headers })).toBe(201);
     expect(await client.status('PUT', `${path}/c`, { body: '' })).toBe(413);
