@@ -5,6 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { expect, test } from 'vitest';
 import {
   createMetrics,
+  Gauge,
   type Net,
   ServerTls,
   systemClock,
@@ -45,6 +46,28 @@ const parts = () => ({
   metrics: createMetrics(),
   metricsToken: 'sesame',
   status: async () => degraded as never,
+});
+
+test('without the token, metrics have no name that a tenant chose, also on loopback', async () => {
+  const given = parts();
+  const gauge = (name: string, labels: Record<string, string>) =>
+    new Gauge({ name, help: name, labelNames: Object.keys(labels), registers: [given.metrics] });
+  const problem = gauge('pileus_problem', { kind: '', subject: '' });
+  problem.set({ kind: 'snapshot-schedule', subject: 'merger' }, 1);
+  problem.set({ kind: 'device', subject: 'd2' }, 1);
+  const bytes = gauge('pileus_bucket_bytes', { project: '', bucket: '' });
+  for (const bucket of ['merger', 'a",node="merger\\\n']) bytes.set({ project: 'p1', bucket }, 5);
+  gauge('pileus_future', { owner: '' }).set({ owner: 'merger' }, 1);
+  const app = adminRoutes(given);
+  const ask = async (headers = {}) => (await app.inject({ url: '/metrics', headers })).body;
+  expect(await ask({ authorization: 'Bearer sesame' })).toBe(await given.metrics.metrics());
+  for (const page of [await ask(), await ask({ authorization: 'Bearer wrong' })]) {
+    expect(page).not.toContain('merger');
+    expect(page).toContain('pileus_problem{kind="device",subject="d2"} 1');
+    const series = page.match(/^pileus_bucket_bytes\{project="p1",bucket="hidden-\w+"\} 5$/gm);
+    expect(new Set(series).size).toBe(2);
+  }
+  await app.close();
 });
 
 test('health gives another machine the problems only with the token', async () => {

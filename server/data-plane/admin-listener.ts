@@ -2,6 +2,7 @@
  * The admin port: Prometheus metrics and health checks.
  *
  * Invariant: a client that is not trusted gets only booleans, fixed words and the peer statement.
+ * Metrics have the names that tenants chose only for a client with the token.
  */
 
 import { timingSafeEqual } from 'node:crypto';
@@ -22,6 +23,7 @@ import { acceptPlainToo } from '#common/http/optional-tls';
 import type { MemberHooks, MemberSlot } from '#membership/members/member-slot';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { closeServer } from '../interfaces/api-listener.ts';
+import { hideTenantNames } from './hide-tenant-names.ts';
 
 export interface AdminParts {
   readonly clock: Clock;
@@ -80,7 +82,8 @@ export function adminRoutes(parts: AdminParts): FastifyInstance {
     if (access === 'stranger')
       return reply.code(401).header('www-authenticate', 'Bearer').send('Unauthorized\n');
     reply.type(metrics.contentType);
-    return metrics.metrics();
+    const page = await metrics.metrics();
+    return hasToken(request, parts) ? page : hideTenantNames(page, parts.metricsToken);
   });
   app.get('/health/serving', async (request, reply) => {
     const reason = detail(request, member()?.whyNotServing());
@@ -121,14 +124,18 @@ export function adminRoutes(parts: AdminParts): FastifyInstance {
 }
 
 function findAccess(
-  { headers, socket, raw }: FastifyRequest,
-  { proxies, tls, metricsToken }: AdminParts,
+  request: FastifyRequest,
+  parts: AdminParts,
 ): 'trusted' | 'stranger' | 'in-clear' {
+  const [{ socket, raw }, { proxies, tls }] = [request, parts];
   const client = proxies?.resolve(raw, clientOf(raw)) ?? clientOf(raw);
   if (isThisMachine(client.remoteAddress, socket)) return 'trusted';
   if (tls !== undefined && !client.secure) return 'in-clear';
-  return isSame(headers.authorization ?? '', `Bearer ${metricsToken}`) ? 'trusted' : 'stranger';
+  return hasToken(request, parts) ? 'trusted' : 'stranger';
 }
+
+const hasToken = ({ headers }: FastifyRequest, { metricsToken }: AdminParts): boolean =>
+  isSame(headers.authorization ?? '', `Bearer ${metricsToken}`);
 
 function isSame(shown: string, expected: string): boolean {
   const [one, other] = [Buffer.from(shown), Buffer.from(expected)];
