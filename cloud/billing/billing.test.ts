@@ -298,7 +298,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect(await serversOn(2)).toContain('-20.05 EUR');
   });
 
-  it('a price book can be corrected and withdrawn until it takes effect', async () => {
+  it('a scheduled price book can be corrected and withdrawn', async () => {
     const books = '/v1/price_books';
     const put = async (version: number, day: string, who = 'admin') =>
       (await call(who, 'PUT', `${books}/${version}`, { text: book(day, '2') })).status;
@@ -327,6 +327,34 @@ describe.each(engines)('the billing service on %s', (engine) => {
     ]);
     const { verification } = (await call('member', 'GET', '/v1/invoices/1/verify')).body;
     expect(verification.matches).toBe(true);
+  });
+
+  it('a price in force can be corrected until an invoice uses it', async () => {
+    const books = '/v1/price_books';
+    const put = async (version: number, day: string, price: string) =>
+      (await call('admin', 'PUT', `${books}/${version}`, { text: book(day, price) })).status;
+    for (const day of ['2026-01-01', '2026-04-15', '2026-06-01'])
+      await call('admin', 'POST', books, { text: book(day, '500') });
+    const running = { vcpus: 1, memory_mib: 0, state: 'running' };
+    await use('server', 's', running, '2026-04-01T00:00:00', '2026-04-01T02:00:00');
+    nowUs = at('2026-06-10T00:00:00');
+    expect(await put(1, '2026-01-01', '5')).toBe(200);
+    const invoice = () =>
+      call('admin', 'POST', '/v1/invoices', { project_id: one, month: '2026-04' });
+    const costs = core.costs.bind(core);
+    vi.spyOn(core, 'costs').mockImplementationOnce((query) =>
+      costs(query).finally(() => put(1, '2026-01-01', '6')),
+    );
+    expect((await invoice()).status).toBe(409);
+    expect((await invoice()).body.invoice.total).toBe('12.00');
+    expect([
+      await put(1, '2026-01-01', '7'),
+      await put(2, '2026-04-15', '7'),
+      await put(3, '2026-04-20', '7'),
+      await put(3, '2026-06-01', '7'),
+    ]).toEqual([409, 409, 409, 200]);
+    const listed = (await call('member', 'GET', books)).body.price_books;
+    expect(listed).toMatchObject([true, true, false].map((is_invoiced) => ({ is_invoiced })));
   });
 
   it("reports each project's costs in CloudKitty's format", async () => {

@@ -19,6 +19,7 @@ import {
 import { csvOf } from './csv.ts';
 import { serverShares } from './servers.ts';
 import { applicableCredits, customerOf, debitCredits, refundCredits } from './terms.ts';
+import { listBooks } from './used-books.ts';
 
 export interface ComputedInvoice {
   readonly content: Content;
@@ -56,6 +57,7 @@ export async function issue(
     throw conflict(
       `The month ${month} has not ended and cannot be invoiced. Request a draft instead`,
     );
+  const books = JSON.stringify(await listBooks(core.db));
   const head = {
     project_id: projectId,
     month,
@@ -66,6 +68,8 @@ export async function issue(
   const content = await contentOf(core, head, customer);
   const servers = await serverShares(core, content);
   return await core.change(async (tx) => {
+    if (JSON.stringify(await listBooks(tx)) !== books)
+      throw conflict('The price books changed while the invoice was computed. Issue it again');
     const there = await tx
       .selectFrom('billing_invoice')
       .select('number')
@@ -116,7 +120,7 @@ export async function getInvoiceRow(db: Db, number: number): Promise<InvoiceRow>
   return row;
 }
 
-/** The month's last price book, or else the first of all. Later ones may still be corrected. */
+/** The month's last price book, or else the first of all. */
 export async function lastBookOf(core: BillingCore, month: string): Promise<number> {
   const { toUs } = monthOf(month);
   const books = await core.db

@@ -1,4 +1,4 @@
-/** Price book routes. All users can read them; one that is in force never changes. */
+/** Price book routes. All users can read them; one that an invoice uses never changes. */
 import Type from 'typebox';
 import { isoDate } from '#common';
 import { closedObject, type Route } from '#core/api';
@@ -6,6 +6,7 @@ import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore, Db, Tx } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
+import { invoicesOfBooks, listBooks } from '../invoices/used-books.ts';
 import { acceptPriceBook } from '../money/check-price-book.ts';
 import { contentOf, parsePriceBook } from '../money/price-book.ts';
 import type { PriceBookRow } from '../tables.ts';
@@ -13,23 +14,31 @@ import type { PriceBookRow } from '../tables.ts';
 const path = '/v1/price_books';
 const Text = closedObject({ text: Type.String({ maxLength: 100_000 }) });
 
-const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
+const view = ({ version, valid_from_us, text }: PriceBookRow, is_invoiced = false) => ({
   version,
   text,
   content: contentOf(text),
   currency: parsePriceBook(text).currency,
   valid_from: isoDate(valid_from_us),
+  is_invoiced,
 });
 
 export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
   return [
     route.get(path, {
       policy: 'price-book:get',
-      handle: async () => ({ body: { price_books: (await listBooks(core.db)).map(view) } }),
+      handle: async () => {
+        const books = await listBooks(core.db);
+        const used = await invoicesOfBooks(core.db, books);
+        return { body: { price_books: books.map((one) => view(one, used.has(one.version))) } };
+      },
     }),
     route.get(`${path}/:version`, {
       policy: 'price-book:get',
-      handle: async (request) => ({ body: { price_book: view(await getBook(core.db, request)) } }),
+      handle: async (request) => {
+        const row = await getBook(core.db, request);
+        return { body: { price_book: view(row, (await findInvoice(core.db, row)) !== undefined) } };
+      },
     }),
     route.post(path, {
       policy: 'price-book:create',
@@ -57,15 +66,15 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: async (request) => {
         const { book, text } = acceptPriceBook(request.body.text);
         const row = await core.change(async (tx) => {
-          const stored = await getScheduledBook(core, tx, request);
+          const stored = await getUnusedBook(tx, request);
           const { version } = stored;
           const changed = { ...stored, valid_from_us: book.validFromUs, text };
-          checkStart(
-            core,
-            changed,
-            (await listBooks(tx)).filter((one) => one.version !== version),
-          );
+          const others = (await listBooks(tx)).filter((one) => one.version !== version);
+          if (changed.valid_from_us !== stored.valid_from_us) checkStart(core, changed, others);
           await updateRows(tx, 'billing_price_book', { version }, changed);
+          // A warning at the wrong prices must not take the place of one at the right prices.
+          if (stored.valid_from_us <= core.nowUs())
+            await tx.updateTable('billing_budget').set({ told: '{}' }).execute();
           return changed;
         });
         return { body: { price_book: view(row) } };
@@ -75,7 +84,11 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
       policy: 'price-book:delete',
       handle: async (request) => {
         await core.change(async (tx) => {
-          const { version } = await getScheduledBook(core, tx, request);
+          const { version, valid_from_us } = await getUnusedBook(tx, request);
+          if (valid_from_us <= core.nowUs())
+            throw conflict(
+              `Price book ${version} has taken effect and cannot be withdrawn. Correct it with PUT /v1/price_books/${version}`,
+            );
           await deleteRows(tx, 'billing_price_book', { version });
         });
         return { status: 204 };
@@ -83,9 +96,6 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
     }),
   ];
 }
-
-const listBooks = (db: Db): Promise<PriceBookRow[]> =>
-  db.selectFrom('billing_price_book').selectAll().orderBy('version').execute();
 
 async function getBook(db: Db, request: Pick<Request, 'params'>): Promise<PriceBookRow> {
   const text = parameter(request, 'version');
@@ -95,21 +105,16 @@ async function getBook(db: Db, request: Pick<Request, 'params'>): Promise<PriceB
   throw missing(`Price book ${version} was not found. List price books with GET /v1/price_books`);
 }
 
-/** A price book on which no amount and no invoice depends yet. */
-async function getScheduledBook(core: BillingCore, tx: Tx, request: Pick<Request, 'params'>) {
+const findInvoice = async (db: Db, { version }: PriceBookRow): Promise<number | undefined> =>
+  (await invoicesOfBooks(db, await listBooks(db))).get(version);
+
+async function getUnusedBook(tx: Tx, request: Pick<Request, 'params'>): Promise<PriceBookRow> {
   const row = await getBook(tx, request);
-  const { version } = row;
-  if (row.valid_from_us <= core.nowUs())
-    throw conflict(
-      `Price book ${version} has taken effect and cannot be changed. Add one that begins on a future date`,
-    );
-  // An invoice without lines takes its issuer and currency from the version that it names.
-  const invoice = await findRow(tx, 'billing_invoice', { price_book: version, total: '0' });
-  if (invoice !== undefined)
-    throw conflict(
-      `Invoice ${invoice.number} has the issuer and currency of price book ${version}, which therefore cannot be changed. Add one that begins later`,
-    );
-  return row;
+  const invoice = await findInvoice(tx, row);
+  if (invoice === undefined) return row;
+  throw conflict(
+    `Invoice ${invoice} uses price book ${row.version}, which therefore cannot be changed. Add one that begins on a future date`,
+  );
 }
 
 /** Invariant: price books begin in the order of their versions. */
@@ -118,9 +123,9 @@ function checkStart(core: BillingCore, row: PriceBookRow, others: readonly Price
   const earlier = others.findLast((one) => one.version < version);
   const later = others.find((one) => one.version > version);
   // The first price book may be backdated, since no earlier usage has a price.
-  if (others.length > 0 && fromUs <= core.nowUs())
+  if (earlier !== undefined && fromUs <= core.nowUs())
     throw conflict(
-      'A new price book cannot change current or past prices. Set valid_from to a future date',
+      `Only the first price book can begin in the past. Set valid_from to a future date, or correct price book ${earlier.version}`,
     );
   if (earlier !== undefined && fromUs <= earlier.valid_from_us)
     throw conflict(

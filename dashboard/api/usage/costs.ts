@@ -35,7 +35,7 @@ export const priceBooks = new Collection<PriceBook>(async () => {
   return price_books.map(({ version, ...book }) => ({ id: String(version), ...book }));
 });
 
-/** With `id`, it corrects a price book that is not yet in force. */
+/** With `id`, it corrects a price book that no invoice uses. */
 export async function setPrices(text: string, id?: string): Promise<void> {
   const path = `${root}/v1/price_books${id ? `/${id}` : ''}`;
   await call(path, { method: id ? 'PUT' : 'POST', body: { text } });

@@ -23,6 +23,7 @@ export interface PriceBook {
   readonly id: string;
   readonly currency: string;
   readonly valid_from: string;
+  readonly is_invoiced: boolean;
   readonly content: BookContent;
 }
 

@@ -46,7 +46,7 @@ export function PriceBooks({ books }: { readonly books: readonly PriceBook[] }) 
 }
 
 function actionsOf(book: Row): ActionList {
-  const mayChange = isOperator() && isScheduled(book);
+  const mayChange = isOperator() && !book.is_invoiced;
   return [
     {
       label: w.details,
@@ -60,16 +60,17 @@ function actionsOf(book: Row): ActionList {
       isInline: true,
       run: () => showDialog(<NewPrices corrected={book} />),
     },
-    mayChange && {
-      label: p.costs.withdraw,
-      icon: 'delete',
-      isInline: true,
-      isDangerous: true,
-      run: () =>
-        confirmAction(p.costs.withdraw, p.costs.withdrawWhy(book.name), () =>
-          withdrawPrices(book.id),
-        ),
-    },
+    mayChange &&
+      isScheduled(book) && {
+        label: p.costs.withdraw,
+        icon: 'delete',
+        isInline: true,
+        isDangerous: true,
+        run: () =>
+          confirmAction(p.costs.withdraw, p.costs.withdrawWhy(book.name), () =>
+            withdrawPrices(book.id),
+          ),
+      },
   ];
 }
 
