@@ -24,6 +24,7 @@ export interface Port extends Named {
   readonly mac_address: string;
   readonly fixed_ips: readonly { readonly ip_address: string }[];
   readonly security_groups: readonly string[];
+  readonly port_security_enabled?: boolean;
 }
 
 export interface FloatingIp {

@@ -15,12 +15,13 @@ import {
   openPort,
   type Port,
   type SecurityGroup,
+  setPortGroups,
 } from './network.ts';
 import { sessionIdOf } from './session.ts';
 
 export const automaticName = 'auto_allocated_network';
 const sshGroup = 'allow-ssh';
-/** `pileus server delete` releases a floating IP with this description. */
+/** `pileus server delete` deletes a floating IP or a security group with this description. */
 const createdFor = 'Created for server ';
 const portPollMs = 1_000;
 
@@ -47,16 +48,24 @@ export async function ensureAutomaticNetwork(): Promise<string> {
   return (await call<{ auto_allocated_topology: { id: string } }>(path)).auto_allocated_topology.id;
 }
 
+const opensOnlySsh = (group: SecurityGroup): boolean =>
+  !closedVersions(group, 22).includes('IPv4') &&
+  group.security_group_rules.every(
+    ({ direction, protocol, port_range_min, port_range_max }) =>
+      direction === 'egress' ||
+      (['tcp', '6'].includes(protocol ?? '') && port_range_min === 22 && port_range_max === 22),
+  );
+
 /**
- * Servers share a group, since a project has few. One whose owner has closed or restricted the
- * port keeps its rules for its servers, and new ones get the next name.
+ * Servers share a group, since a project has few. One whose owner has changed what it admits keeps
+ * its rules for its servers, and new ones get the next name.
  */
 export function sshGroupAmong(groups: readonly SecurityGroup[]): { name: string; exists: boolean } {
   for (let number = 1; ; number++) {
     const name = number === 1 ? sshGroup : `${sshGroup}-${number}`;
     const [group, namesake] = groups.filter((one) => one.name === name);
     if (group === undefined) return { name, exists: false };
-    if (!namesake && !closedVersions(group, 22).includes('IPv4')) return { name, exists: true };
+    if (!namesake && opensOnlySsh(group)) return { name, exists: true };
   }
 }
 
@@ -72,6 +81,38 @@ export async function ensureSshGroup(): Promise<string> {
     throw error;
   }
   return name;
+}
+
+/** Opens a TCP port in a security group that no other server has. */
+export async function openServerPort(
+  server: Pick<Server, 'id' | 'name'>,
+  port: number,
+): Promise<void> {
+  const [groups, ports, own] = await Promise.all([
+    listNetworking<SecurityGroup>('security-groups'),
+    listNetworking<Port>('ports'),
+    listNetworking<Port>('ports', { device_id: server.id }),
+  ]);
+  const usersOf = ({ id }: SecurityGroup) =>
+    ports.filter((one) => one.security_groups.includes(id));
+  const description = createdFor + server.id;
+  let group = groups.find(
+    (one) =>
+      one.description === description &&
+      usersOf(one).every(({ device_id }) => device_id === server.id),
+  );
+  if (group === undefined) {
+    // A project has few groups, and deleted servers leave theirs behind.
+    for (const left of groups)
+      if (usersOf(left).length === 0 && (await isOfDeletedServer(left)))
+        await deleteSecurityGroup(left.id);
+    const name = `server-${server.name}`.slice(0, 255);
+    ({ security_group: group } = await createSecurityGroup({ name, description }));
+  }
+  await openPort(group, port);
+  for (const { id, security_groups, port_security_enabled } of own)
+    if (port_security_enabled !== false && !security_groups.includes(group.id))
+      await setPortGroups(id, [...security_groups, group.id]);
 }
 
 /** Marks a new server until it has its floating IP, so that a reload does not lose that step. */
@@ -138,13 +179,21 @@ async function findLeftAddress(
   all: readonly FloatingIp[],
   pool: string,
 ): Promise<FloatingIp | undefined> {
-  for (const ip of all) {
-    const [, owner] = RegExp(`^${createdFor}([0-9a-f-]{36})$`).exec(ip.description) ?? [];
-    if (owner === undefined || ip.port_id !== null || ip.floating_network_id !== pool) continue;
-    const server = callCompute('GET', `/servers/${owner}`, undefined, { mayBeRefused: true });
-    if ((await unless(404, server)) === undefined) return ip;
-  }
+  for (const ip of all)
+    if (ip.port_id === null && ip.floating_network_id === pool && (await isOfDeletedServer(ip)))
+      return ip;
   return undefined;
+}
+
+async function isOfDeletedServer({
+  description,
+}: {
+  readonly description: string;
+}): Promise<boolean> {
+  const [, owner] = RegExp(`^${createdFor}([0-9a-f-]{36})$`).exec(description) ?? [];
+  if (owner === undefined) return false;
+  const server = callCompute('GET', `/servers/${owner}`, undefined, { mayBeRefused: true });
+  return (await unless(404, server)) === undefined;
 }
 
 export async function hasOutsideAccess(): Promise<boolean> {

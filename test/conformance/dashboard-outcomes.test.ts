@@ -56,6 +56,40 @@ const isIdle = (name: string, status = 'ACTIVE') =>
     ]),
   );
 
+test('a port is opened for one server alone, and Allow SSH opens no other', async () => {
+  const portsOf = async (name: string) => {
+    await open(name);
+    await person.button('Close tcp 22').waitFor();
+    return await person.page.getByRole('button', { name: /^Close tcp/ }).count();
+  };
+  const create = async (Name: string) => {
+    await person.show('servers?new');
+    await radio('None').check();
+    await person.submit({ Name });
+    await isIdle(Name);
+  };
+  await create('twin');
+  await open('web');
+  for (const port of ['443', '80']) {
+    await person.field('Port').fill(port);
+    await person.button('Open port').click();
+    await person.button(`Close tcp ${port}`).waitFor();
+  }
+  await person.page.screenshot({ path: '/tmp/answers-port.png', fullPage: true });
+  expect([await portsOf('web'), await portsOf('twin')]).toEqual([3, 1]);
+  const security_group_id = await idOf('/network/v2.0/security-groups', 'allow-ssh-2');
+  const range = { port_range_min: 443, port_range_max: 443 };
+  await client.call('POST', '/network/v2.0/security-group-rules', {
+    security_group_rule: { security_group_id, direction: 'ingress', protocol: 'tcp', ...range },
+  });
+  await create('third');
+  expect(await portsOf('third')).toBe(1);
+  for (const name of ['twin', 'third'])
+    await client.call('POST', `${servers}/${await idOf(servers, name)}/action`, {
+      forceDelete: null,
+    });
+});
+
 test('a server whose answer was lost is created once, and gets its address after a reload', async () => {
   const { page } = person;
   await person.show('servers?new');
@@ -202,7 +236,11 @@ test('quotas are checked before one is saved, and sizes come back as typed', asy
 
 test('scheduled prices are corrected and withdrawn, and amounts keep their currency', async () => {
   await person.show('costs?new');
+  await person.submit({ vCPUs: '500' });
+  const inForce = person.page.getByRole('row', { name: 'In force' });
+  await inForce.getByRole('button', { name: /^Correct prices/ }).click();
   await person.submit({ vCPUs: '1000' });
+  expect(JSON.stringify(await list('/rating/v1/price_books'))).toMatch(/"price":"?1000\b/);
   await person.show('costs?new');
   await person.submit({ Currency: 'USD', 'Tax in percent': '190' });
   const scheduled = person.page.getByRole('row', { name: 'Scheduled' });

@@ -227,6 +227,7 @@ export const words: OverviewWords = {
     confined: 'لوصول الخوادم إلى الإنترنت يمكن للمشغّل تفعيل الإعداد network.outsideAccess.',
     addAddress: 'ربط عنوان IP عائم',
     removeAddress: (address) => `تحرير ${address}`,
+    portAlone: 'يفتح منفذ TCP لكل العناوين، على هذا الخادم وحده.',
     portsFor: (group) => `تسري هذه القواعد على كل خوادم مجموعة الأمان ${group}.`,
     port: 'المنفذ',
     open: 'فتح المنفذ',

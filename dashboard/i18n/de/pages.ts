@@ -251,6 +251,7 @@ export const words: OverviewWords = {
       'Für den Internetzugang der Server kann ein Betreiber die Einstellung network.outsideAccess einschalten.',
     addAddress: 'Floating IP zuweisen',
     removeAddress: (address) => `${address} freigeben`,
+    portAlone: 'Öffnet einen TCP-Port für alle Adressen, nur auf diesem Server.',
     portsFor: (group) => `Diese Regeln gelten für alle Server der Sicherheitsgruppe ${group}.`,
     port: 'Port',
     open: 'Port öffnen',

@@ -246,6 +246,7 @@ export const words = {
       'For internet access from servers, an operator can turn on the setting network.outsideAccess.',
     addAddress: 'Associate floating IP',
     removeAddress: (address: string) => `Release ${address}`,
+    portAlone: 'Opens a TCP port to all addresses, on this server alone.',
     portsFor: (group: string) => `These rules apply to all servers in security group ${group}.`,
     port: 'Port',
     open: 'Open port',

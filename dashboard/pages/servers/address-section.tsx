@@ -8,12 +8,12 @@ import {
   floatingIps,
   listNetworking,
   networks,
-  openPort,
   type Port,
   type SecurityGroup,
   securityGroups,
   setPortGroups,
 } from '../../api/network.ts';
+import { openServerPort } from '../../api/server-access.ts';
 import { RowActions } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { Copyable } from '../../components/copy.tsx';
@@ -103,6 +103,7 @@ export function Addresses({ server }: { readonly server: Server }) {
             </Button>
           }
         >
+          <OpenPort server={server} />
           {groups
             .filter(({ id }) => used.includes(id))
             .map((group) => (
@@ -153,8 +154,31 @@ function EditGroups({
   );
 }
 
-function OpenPorts({ group }: { readonly group: SecurityGroup }) {
+function OpenPort({ server }: { readonly server: Server }) {
   const [{ port }, bind, reset] = useFields({ port: '' });
+  return (
+    <>
+      <Form
+        isInline
+        button={p.server.open}
+        submit={() => openServerPort(server, Number(port)).then(reset)}
+      >
+        <Field
+          label={p.server.port}
+          hint={p.hints.port}
+          type="number"
+          min={1}
+          max={65_535}
+          {...bind('port')}
+          required
+        />
+      </Form>
+      <small>{p.server.portAlone}</small>
+    </>
+  );
+}
+
+function OpenPorts({ group }: { readonly group: SecurityGroup }) {
   // The IPv4 and IPv6 rules for one port share a row.
   const open = Map.groupBy(
     group.security_group_rules.filter(
@@ -181,26 +205,11 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
           ))}
         </ul>
       </div>
-      <Form
-        isInline
-        button={p.server.open}
-        submit={() => openPort(group, Number(port)).then(reset)}
-        secondary={
-          <Button icon="add" do={() => showDialog(<NewGroupRule group={group} />)}>
-            {p.buckets.addRule}
-          </Button>
-        }
-      >
-        <Field
-          label={p.server.port}
-          hint={p.hints.port}
-          type="number"
-          min={1}
-          max={65_535}
-          {...bind('port')}
-          required
-        />
-      </Form>
+      <div class="actions">
+        <Button icon="add" do={() => showDialog(<NewGroupRule group={group} />)}>
+          {p.buckets.addRule}
+        </Button>
+      </div>
       <small>{p.server.portsFor(group.name)}</small>
     </>
   );
