@@ -40,7 +40,7 @@ const effects = {
   'marker-removed': 'removed delete marker',
 };
 
-/** Adds to an object's name what the request did to its versions, the first time that it is named. */
+/** Adds to an object's name what the request did to its versions, once for each name. */
 function withEffects({ deletions = [] }: FoundRequest): (name: string) => string {
   const byName = Map.groupBy(deletions, ([, bucket, object]) => `${bucket}/${object}`);
   return (name) => {

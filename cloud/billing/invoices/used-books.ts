@@ -1,4 +1,4 @@
-/** Which price books an invoice depends on. An invoice is recomputed from them, so they are final. */
+/** Which price books an invoice depends on. It is recomputed from them, so they are final. */
 import type { Db } from '../core.ts';
 import type { PriceBookRow } from '../tables.ts';
 import { monthOf } from './content.ts';
