@@ -56,40 +56,6 @@ const isIdle = (name: string, status = 'ACTIVE') =>
     ]),
   );
 
-test('a port is opened for one server alone, and Allow SSH opens no other', async () => {
-  const portsOf = async (name: string) => {
-    await open(name);
-    await person.button('Close tcp 22').waitFor();
-    return await person.page.getByRole('button', { name: /^Close tcp/ }).count();
-  };
-  const create = async (Name: string) => {
-    await person.show('servers?new');
-    await radio('None').check();
-    await person.submit({ Name });
-    await isIdle(Name);
-  };
-  await create('twin');
-  await open('web');
-  for (const port of ['443', '80']) {
-    await person.field('Port').fill(port);
-    await person.button('Open port').click();
-    await person.button(`Close tcp ${port}`).waitFor();
-  }
-  await person.page.screenshot({ path: '/tmp/answers-port.png', fullPage: true });
-  expect([await portsOf('web'), await portsOf('twin')]).toEqual([3, 1]);
-  const security_group_id = await idOf('/network/v2.0/security-groups', 'allow-ssh-2');
-  const range = { port_range_min: 443, port_range_max: 443 };
-  await client.call('POST', '/network/v2.0/security-group-rules', {
-    security_group_rule: { security_group_id, direction: 'ingress', protocol: 'tcp', ...range },
-  });
-  await create('third');
-  expect(await portsOf('third')).toBe(1);
-  for (const name of ['twin', 'third'])
-    await client.call('POST', `${servers}/${await idOf(servers, name)}/action`, {
-      forceDelete: null,
-    });
-});
-
 test('a server whose answer was lost is created once, and gets its address after a reload', async () => {
   const { page } = person;
   await person.show('servers?new');
@@ -205,6 +171,41 @@ test('a deleted server says how long it can be restored, and is restored on its 
   expect(await person.page.locator('main form').count()).toBe(0);
   await person.button('Restore').click();
   await person.button('Shut down').waitFor();
+});
+
+test('a port is opened for one server alone, and Allow SSH opens no other', async () => {
+  const portsOf = async (name: string) => {
+    await open(name);
+    await person.button('Close tcp 22').waitFor();
+    return await person.page.getByRole('button', { name: /^Close tcp/ }).count();
+  };
+  const create = async (Name: string) => {
+    await person.show('servers?new');
+    await radio('None').check();
+    await person.submit({ Name });
+    await isIdle(Name);
+  };
+  await create('shop');
+  await create('twin');
+  await open('shop');
+  for (const port of ['443', '80']) {
+    await person.field('Port').fill(port);
+    await person.button('Open port').click();
+    await person.button(`Close tcp ${port}`).waitFor();
+  }
+  expect([await portsOf('shop'), await portsOf('twin')]).toEqual([3, 1]);
+  const groups = await list(`${servers}/${await idOf(servers, 'twin')}/os-security-groups`);
+  const security_group_id = groups.find(({ name }) => name !== 'default')?.id;
+  const range = { port_range_min: 443, port_range_max: 443 };
+  await client.call('POST', '/network/v2.0/security-group-rules', {
+    security_group_rule: { security_group_id, direction: 'ingress', protocol: 'tcp', ...range },
+  });
+  await create('third');
+  expect(await portsOf('third')).toBe(1);
+  for (const name of ['shop', 'twin', 'third'])
+    await client.call('POST', `${servers}/${await idOf(servers, name)}/action`, {
+      forceDelete: null,
+    });
 });
 
 test('quotas are checked before one is saved, and sizes come back as typed', async () => {
