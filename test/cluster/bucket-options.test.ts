@@ -190,6 +190,21 @@ test('with --bucket, --project only finds the bucket, and the key has no role th
     );
 });
 
+test('a printed right is what the user can do, whatever was asked for', async () => {
+  const create = (words: string) => cloud.pileus(`user create ${words}`.split(' '));
+  expect(await create('viewer --bucket orders --read-only')).toContain('orders (read-only)');
+  expect(await create('writer --bucket orders')).toContain('orders (read and write)');
+  const { s3: key } = await json('user create owner --project tenant --s3');
+  const deny = { Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject' };
+  const body = JSON.stringify({ Statement: { ...deny, Resource: 'arn:aws:s3:::orders/paid/*' } });
+  const owner = new S3Client(cloud.info.endpoints.s3, key);
+  await owner.send({ method: 'PUT', path: '/orders?policy', body }).finally(() => owner.close());
+  expect(await create('limited --bucket orders')).toContain('(list, read, write, delete some)');
+  expect((await bucket('grant orders owner --read-only')).stdout).toContain(
+    'owner (list, read, write, delete some, change-policy)',
+  );
+});
+
 test('only those who control a bucket restore it through the API', async () => {
   const { api } = cloud.info.endpoints;
   const statusFor = async (role: string, project: string) => {

@@ -9,6 +9,7 @@ import { summaries } from '../../summaries.ts';
 import { forceOption } from '../disks/risk-options.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
+import { withAbilities } from './abilities.ts';
 import { accessCommand } from './access.ts';
 import { type BucketOptions, changesOf, withBucketOptions } from './bucket-options.ts';
 import { duCommand } from './du.ts';
@@ -252,7 +253,7 @@ function renderBucket(bucket: BucketDetails): string {
     ...(versions > 0 ? [`${versions} older versions`] : []),
     ...(uploads > 0 ? [`${uploads} unfinished uploads`] : []),
   ];
-  const users = grants.map(({ user, read_only }) => user + (read_only ? ' (read-only)' : ''));
+  const users = grants.map(({ user, can }) => withAbilities(user, can));
   return renderFields({
     name: bucket.name,
     project: `${bucket.project} (${bucket.project_id})`,

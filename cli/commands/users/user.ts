@@ -8,6 +8,7 @@ import type { Cursor } from '#core/control/calls/storage-call-table';
 import { call } from '#server/operator/client';
 import { readPassword } from '../../password-input.ts';
 import { summaries } from '../../summaries.ts';
+import { withAbilities } from '../buckets/abilities.ts';
 import {
   cloudCommand,
   type DataOptions,
@@ -157,13 +158,13 @@ async function createUser(options: CreateOptions & { readonly name: string }) {
   return user;
 }
 
-function printCreated(user: CreatedUser, { json, bucket, readOnly }: CreateOptions): CreatedUser {
+function printCreated(user: CreatedUser, { json, bucket }: CreateOptions): CreatedUser {
   const { name, id, project, project_id, role, s3 } = user;
   const text = renderFields({
     user: `${name} (${id})`,
     project: `${project} (${project_id})`,
     role: role === 'iam' ? undefined : role,
-    bucket: bucket && `${bucket} (${readOnly ? 'read-only' : 'read and write'})`,
+    bucket: bucket && withAbilities(bucket, user.can),
     S3: s3 && `access key ${s3.access_key}, secret key ${s3.secret_key}`,
   });
   print(json === true ? user : text);
@@ -175,8 +176,9 @@ const stateOf = ({ enabled }: UserSummary): string => (enabled ? 'enabled' : 'di
 function rolesOf({ projects, iam }: UserSummary): string {
   const roles = projects.map(({ name, role }) => `${name}:${role}`).join(',') || '-';
   if (iam === undefined) return roles;
+  // These are the stored grants. A policy may allow more, or less.
   const buckets = iam.buckets.map(
-    (one) => `bucket ${one.name}${one.read_only ? ' read-only' : ''}`,
+    (one) => `${one.read_only ? 'read grant of ' : ''}bucket ${one.name}`,
   );
   return `${roles} (${[...buckets, ...iam.policies].join(', ') || 'no access'})`;
 }

@@ -75,6 +75,8 @@ export interface CreatedUser {
   readonly project: string;
   readonly project_id: string;
   readonly role: string;
+  /** What the decision on access allows an IAM user in its bucket. */
+  readonly can?: readonly string[];
   readonly s3?: { access_key: string; secret_key: string };
 }
 

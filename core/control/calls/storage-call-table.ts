@@ -31,8 +31,12 @@ interface OfProject {
 export type BucketSummary = Omit<BucketState, 'grants'> & OfProject;
 
 export interface BucketDetails extends BucketSummary {
-  /** `user` is the ID if the user was deleted. */
-  readonly grants: readonly (BucketState['grants'][number] & { readonly user: string })[];
+  readonly grants: readonly (BucketState['grants'][number] & {
+    /** The ID if the user was deleted. */
+    readonly user: string;
+    /** What the decision on access allows the user, by this grant or otherwise. */
+    readonly can?: readonly string[];
+  })[];
   readonly sharding: ShardState;
   /** Such as `4+2`. */
   readonly erasure_code: string | null;

@@ -20,7 +20,7 @@ import { accountAclField, readAclField, writeAclField } from '../entries.ts';
 import { shownFields } from '../names/bind-names.ts';
 import { isProjectDisabled } from '../project-state.ts';
 import { describeCaller, describeDecision } from './describe.ts';
-import { type AccessRow, isOnObjects, listAccess, principalFor } from './list-access.ts';
+import { type AccessRow, abilitiesOf, isOnObjects, listAccess, principalFor } from './list-access.ts';
 import { aclSubjects, generalSubjects, roleSubjects, type Subject, subjectOf } from './subjects.ts';
 
 export interface AccessParts {
@@ -50,6 +50,11 @@ export interface AccessQuestion {
   readonly address?: string | undefined;
   readonly isSecure: boolean;
 }
+
+/** A Keystone user with its projects, or an IAM user. */
+export type Grantee =
+  | { readonly id: string; readonly projects: readonly string[] }
+  | { readonly id: string; readonly account: string; readonly name: string };
 
 export interface AccessAnswer {
   readonly allowed: boolean;
@@ -104,6 +109,25 @@ export function bucketAccess(parts: AccessParts) {
       const rows = await listAccess(bucket, listed, clock);
       return { rows, is_complete: iam.isComplete && userIds.length <= subjectsMax };
     },
+    /** What each user can do in the bucket, with a key for any of its projects. */
+    abilities: async (path: BucketPath, users: readonly Grantee[]) => {
+      const bucket = await open(path);
+      const rules = s3AccessRules(parts.settings);
+      const all: string[][] = [];
+      await withAccounts(async (accounts) => {
+        for (const user of users) {
+          const found = new Set<string>();
+          for (const identity of await identitiesOf(parts, accounts, user)) {
+            const caller = { identity, referer: undefined, accountStates: new Map(), rules };
+            await loadAccountState(caller, bucket.account, authenticator);
+            const subject = { ...subjectOf('user', ''), caller };
+            for (const one of await abilitiesOf(subject, bucket, clock)) found.add(one);
+          }
+          all.push([...found]);
+        }
+      });
+      return all;
+    },
     check: async (path: BucketPath, question: AccessQuestion) => {
       const bucket = await open(path);
       const identity = await withAccounts((accounts) =>
@@ -112,6 +136,14 @@ export function bucketAccess(parts: AccessParts) {
       return await answer(parts, bucket, { ...question, identity });
     },
   };
+}
+
+async function identitiesOf({ authenticator }: AccessParts, accounts: Accounts, user: Grantee) {
+  const finding =
+    'projects' in user
+      ? user.projects.map((project) => authenticator.findUser?.(user.id, project))
+      : [accounts.findIdentity(user.account, { ...user, kind: 'user', session: undefined })];
+  return (await Promise.all(finding)).filter((one) => one !== undefined);
 }
 
 async function iamSubjects(accounts: Accounts, account: string) {

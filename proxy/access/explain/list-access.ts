@@ -82,8 +82,7 @@ export async function listAccess(
   const rows = new Map<string, AccessRow>();
   const general = new Set<string>();
   const deciding = new Set<Statement>();
-  // A Deny that applies only sometimes must not hide what is allowed at other times.
-  const usual = withStatements(bucket, ({ allows, conditions }) => allows || !conditions.length);
+  const usual = usualOf(bucket);
   for (const subject of subjects) {
     const answers = await answersOf(subject, usual, { pacer, nowMs: clock.nowUs() / 1000 });
     for (const { reason } of answers.map(({ decision }) => decision))
@@ -106,6 +105,20 @@ export async function listAccess(
   // A Deny wins, so it comes first.
   return [...rows.values(), ...written].toSorted((a, b) => b.effect.localeCompare(a.effect));
 }
+
+/** The names of `abilities` that the subject has, with " some" if not for all objects. */
+export async function abilitiesOf(subject: Subject, bucket: Container, clock: Clock) {
+  const given = { pacer: new Pacer(clock), nowMs: clock.nowUs() / 1000 };
+  const answers = await answersOf(subject, usualOf(bucket), given);
+  return [...Map.groupBy(answers, ({ ability }) => ability)].flatMap(([ability, parts]) => {
+    const { length } = parts.filter(({ decision }) => decision.effect === 'allow');
+    return length === 0 ? [] : length === parts.length ? ability : `${ability} some`;
+  });
+}
+
+/** A Deny that applies only sometimes must not hide what is allowed at other times. */
+const usualOf = (bucket: Container): Container =>
+  withStatements(bucket, ({ allows, conditions }) => allows || !conditions.length);
 
 async function answersOf(
   subject: Subject,

@@ -11,16 +11,25 @@ export async function namedGrants(
   { account, container }: Bucket,
   ofAcl: readonly Omit<Grant, 'user'>[],
 ): Promise<Grant[]> {
+  const { operator } = parts.identity;
   const grants: Grant[] = [];
+  const users = [];
   for (const grant of ofAcl) {
     const id = grant.user_id;
-    const user = (await parts.identity.operator.find('user', id)) ?? (await findById(parts, id));
-    grants.push({ user: user?.name ?? id, ...grant });
+    const ofKeystone = await operator.find('user', id);
+    const ofIam = ofKeystone ? undefined : await findById(parts, id);
+    grants.push({ user: (ofKeystone ?? ofIam)?.name ?? id, ...grant });
+    const projects = ofKeystone ? await operator.projectIdsOf(ofKeystone.id) : [];
+    users.push(ofIam ?? { id: ofKeystone?.id ?? id, projects });
   }
   for (const { id, name, buckets } of await parts.objects.iamUsers.list(account))
-    for (const { read_only } of buckets.filter((one) => one.name === container))
+    for (const { read_only } of buckets.filter((one) => one.name === container)) {
       grants.push({ user: name, user_id: id, read_only });
-  return grants;
+      users.push({ id, name, account });
+    }
+  if (grants.length === 0) return grants;
+  const abilities = await parts.objects.access.abilities({ account, container }, users);
+  return grants.map((grant, at) => ({ ...grant, can: abilities[at] ?? [] }));
 }
 
 const findById = async (parts: BucketCallParts, id: string) =>
