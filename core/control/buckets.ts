@@ -83,7 +83,7 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
         access: request.body.level,
       });
       const is_website = Boolean(bucket.website_urls?.length);
-      return { body: { public_access: { level: bucket.public, is_website } } };
+      return { body: { public_access: { level: bucket.public, is_website, refuses_v2_links: bucket.refuses_v2_links } } };
     },
   }),
   route.put('/v1/buckets/:name/website', {
@@ -98,6 +98,13 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
     policy: 'bucket_public:set',
     handle: async (request) => {
       await call('bucket-links-end', bucketOf(request));
+      return { status: 204 };
+    },
+  }),
+  route.delete('/v1/buckets/:name/v2-links-ban', {
+    policy: 'bucket_public:set',
+    handle: async (request) => {
+      await call('bucket-v2-links-allow', bucketOf(request));
       return { status: 204 };
     },
   }),

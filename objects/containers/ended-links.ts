@@ -19,7 +19,11 @@ export interface LinkEnding {
 export const signingKeyNames: readonly string[] = ['temp-url-key', 'temp-url-key-2'];
 
 const endedField = 'links-ended';
-const Ended = Type.Object({ atMs: Type.Number(), keys: Type.Array(Type.String()) });
+const Ended = Type.Object({
+  atMs: Type.Number(),
+  keys: Type.Array(Type.String()),
+  allowsV2: Type.Optional(Type.Boolean()),
+});
 /** Every request may read the row, so the oldest keys are forgotten. */
 const endedKeysMax = 32;
 
@@ -47,6 +51,18 @@ export function withLinksEnded(
 
 /** What was signed with an access key up to this time is void. */
 export const linksEndedMs = ({ system }: BucketFields): number | undefined => endedOf(system)?.atMs;
+
+/** Signature Version 2 has no time of signing, so ending the links refuses new ones too. */
+export function refusesV2Links({ system }: BucketFields): boolean {
+  const ended = endedOf(system);
+  return ended !== undefined && ended.allowsV2 !== true;
+}
+
+/** The former links of Version 2 work again too, until the links are ended once more. */
+export function withV2LinksAllowed(system: Fields): Fields {
+  const ended = endedOf(system);
+  return ended ? { ...system, [endedField]: JSON.stringify({ ...ended, allowsV2: true }) } : system;
+}
 
 /** Whether the key has signed links that were ended, and that would work again with it. */
 export const isEndedKey = ({ system }: BucketFields, key: string): boolean =>

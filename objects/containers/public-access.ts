@@ -2,7 +2,6 @@
 import type { Fields } from '../fields.ts';
 import { aclField, decodeAcl, encodeAcl, type Grant } from '../rows/s3-acl.ts';
 import type { Container } from './container-service.ts';
-import { type BucketFields, type LinkEnding, withLinksEnded } from './ended-links.ts';
 
 /** The system field that lists a bucket's blocks, such as `BlockPublicAcls`. */
 export const publicAccessField = 's3-public-access-block';
@@ -15,11 +14,11 @@ export const publicAccessFlags = [
   'RestrictPublicBuckets',
 ] as const;
 
-/** Makes a bucket private: no public policy, no public ACL and no existing link admits anyone. */
-export function withStrangersBlocked(bucket: BucketFields, ending: LinkEnding): BucketFields {
-  const { metadata, system } = withLinksEnded(bucket, ending);
-  return { metadata, system: { ...system, [publicAccessField]: publicAccessFlags.join() } };
-}
+/** Makes a bucket private: no public policy and no public ACL admits anyone. Its links stay. */
+export const withStrangersBlocked = (system: Fields): Fields => ({
+  ...system,
+  [publicAccessField]: publicAccessFlags.join(),
+});
 
 /** The system fields of a new bucket. MinIO accepts a public ACL, and keeps the object private. */
 export const newBucketFields = ({ followsMinio }: { readonly followsMinio?: boolean }): Fields =>

@@ -53,6 +53,7 @@ const declarations = {
   'set-public': { actions: opening },
   publish: { actions: [...opening, 's3:PutBucketWebsite'] },
   unpublish: { actions: [...opening, 's3:DeleteBucketWebsite'] },
+  'allow-v2-links': { actions: opening },
   'end-links': { actions: ['s3:PutBucketAcl'] },
 } satisfies Record<string, Declaration>;
 

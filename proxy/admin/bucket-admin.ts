@@ -11,8 +11,8 @@ import {
   type Container,
   type ContainerChange,
   type Fields,
-  type LinkEnding,
-  linksEndedMs,
+  refusesV2Links,
+  withV2LinksAllowed,
   newBucketFields,
   type ObjectService,
   type Rates,
@@ -77,6 +77,7 @@ export interface BucketState {
 export interface PublicState {
   readonly level: PublicLevel;
   readonly is_website: boolean;
+  readonly refuses_v2_links?: boolean;
 }
 
 const readsInFlightMax = 16;
@@ -123,29 +124,15 @@ export function bucketAdmin(
   const change = async (path: BucketPath, decide: (present: Container) => ContainerChange) => {
     await containers.update(await open(path), decide, { frees: true });
   };
-  /** For a change that may end the bucket's links. */
-  const changeAccess = async (
-    path: BucketPath,
-    decide: (present: Container, ending: LinkEnding) => ContainerChange,
-  ) => {
-    const ending = {
-      ofAccount: await metadataOf(path.account),
-      atMs: Math.floor(clock.nowUs() / 1000),
-    };
-    const changed = await containers.update(
-      await open(path),
-      (present) => ({ ...decide(present, ending), isBinding: true }),
-      { frees: true },
-    );
-    // A signature has its time in whole seconds, and one that is made after this call must work.
-    if (linksEndedMs(changed) === ending.atMs) await clock.sleep(1000 - (ending.atMs % 1000));
-  };
+  const changeAccess = (path: BucketPath, decide: (present: Container) => ContainerChange) =>
+    change(path, (present) => ({ ...decide(present), isBinding: true }));
   return {
     show: async ({ account, container: name }: BucketPath) => {
       const container = await containers.open(account, name);
       return {
         ...(await stateOf(container, await metadataOf(account))),
         ...optionsOf(container),
+        refuses_v2_links: refusesV2Links(container),
         sharding: await shards.show(container),
         ...(await conversions.show(container)),
       };
@@ -197,18 +184,14 @@ export function bucketAdmin(
       await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
     setOptions: (path: BucketPath, options: BucketOptions & { readonly access?: PublicAccess }) =>
-      changeAccess(path, (present, ending) => {
+      changeAccess(path, (present) => {
         const { website } = options;
         const access =
           options.access ??
           (website === undefined ? undefined : accessForWebsite(present, website));
-        const next = { ...present, ...(access && withPublicAccess(present, access, ending)) };
-        const system = withOptions(next, options);
-        return {
-          metadata: next.metadata,
-          system,
-          setsVersioning: versioningIn(options) !== undefined,
-        };
+        const next = access ? { ...present, system: withPublicAccess(present, access) } : present;
+        const setsVersioning = versioningIn(options) !== undefined;
+        return { system: withOptions(next, options), setsVersioning };
       }),
     saving: async (path: BucketPath) => await service.countSaving(await open(path)),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
@@ -216,12 +199,21 @@ export function bucketAdmin(
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
       change(path, ({ metadata }) => ({ metadata: withQuota(metadata, quota) })),
     setPublic: (path: BucketPath, access: PublicAccess) =>
-      changeAccess(path, (present, ending) => withPublicAccess(present, access, ending)),
+      changeAccess(path, (present) => ({ system: withPublicAccess(present, access) })),
     showPublic: async (path: BucketPath): Promise<PublicState> => {
       const [bucket, ofAccount] = await Promise.all([open(path), metadataOf(path.account)]);
-      return { level: publicLevelOf(bucket, ofAccount), is_website: optionsOf(bucket).is_website };
+      const { is_website } = optionsOf(bucket);
+      return { level: publicLevelOf(bucket, ofAccount), is_website, refuses_v2_links: refusesV2Links(bucket) };
     },
-    endLinks: (path: BucketPath) => changeAccess(path, withLinksEnded),
+    endLinks: async (path: BucketPath) => {
+      const ofAccount = await metadataOf(path.account);
+      const atMs = Math.floor(clock.nowUs() / 1000);
+      await changeAccess(path, (present) => withLinksEnded(present, { ofAccount, atMs }));
+      // A signature has its time in whole seconds, and one that is made after this call must work.
+      await clock.sleep(1000 - (atMs % 1000));
+    },
+    allowV2Links: (path: BucketPath) =>
+      changeAccess(path, ({ system }) => ({ system: withV2LinksAllowed(system) })),
     setGrant: (path: BucketPath, userId: string, access: 'none' | 'read' | 'write') =>
       change(path, ({ system }) => ({
         system: withGrant(system, userId, access),

@@ -96,10 +96,13 @@ test.each([
     'website-off',
     (container: string) => admin().setOptions({ account, container }, { website: false }),
   ],
-])('%s closes every way', async (bucket, close) => {
+])('%s closes every way but the links', async (bucket, close) => {
   const ways = await openBucket(bucket);
   expect([await levelOf(bucket), (await ways()).length]).toEqual(['custom', 9]);
   await close(bucket);
+  const links = ['containerKey', 'accountKey', 'presigned', 'presignedV2', 'form'];
+  expect([await levelOf(bucket), await ways()]).toEqual(['links', links]);
+  await admin().endLinks({ account, container: bucket });
   expect([await levelOf(bucket), await ways()]).toEqual(['off', []]);
 });
 
@@ -133,6 +136,15 @@ test('a link of Version 2 works if IAM generated its key after the links were en
   expect(await isServed(link)).toBe(false);
 });
 
+test('Version 2 can be allowed again, which revives no other link', async () => {
+  const path = { account, container: 'lifted' };
+  const ways = await openBucket('lifted');
+  await admin().setPublic(path, 'off');
+  await admin().endLinks(path);
+  await admin().allowV2Links(path);
+  expect(await ways()).toEqual(['presignedV2']);
+});
+
 test('a key that is set again revives no ended link', async () => {
   const ways = await openBucket('again');
   const end = () => admin().endLinks({ account, container: 'again' });
@@ -148,6 +160,7 @@ test('a key that is set again revives no ended link', async () => {
 
 test('a bucket is called private only while nothing admits a stranger', async () => {
   const path = { account, container: 'site' };
+  await post('', { 'x-remove-account-meta-temp-url-key': 'x' });
   await put('/site');
   await put('/site/a', { headers: { 'x-amz-acl': 'public-read' } });
   await admin().setOptions(path, { website: false });

@@ -2,12 +2,10 @@
 import {
   accountKeysFor,
   aclField,
-  type BucketFields,
   type Container,
   encodeAcl,
   type Fields,
   isPublicGrant,
-  type LinkEnding,
   publicAccessField,
   signingKeyNames,
   withStrangersBlocked,
@@ -68,24 +66,24 @@ export function aclAccessOf(bucket: Container): 'read' | 'list' | undefined {
  * Only Block Public Access also closes what a policy or an object's ACL opens. Opening lifts it
  * for ACLs alone, and the bucket's ACLs lose their public grants, so no write access returns.
  */
-export function withPublicAccess(
-  bucket: Container,
-  access: PublicAccess,
-  ending: LinkEnding,
-): BucketFields {
+export function withPublicAccess(bucket: Container, access: PublicAccess): Fields {
+  const system = withPublicEntries(bucket, access);
+  if (access === 'off') return withStrangersBlocked(system);
+  const block = entriesOf(system, publicAccessField).filter((one) => !one.endsWith('Acls'));
+  return withChanges(system, { [publicAccessField]: block.join() || undefined });
+}
+
+/** Replaces all public grants of the bucket's own ACLs. */
+export function withPublicEntries(bucket: Container, access: PublicAccess): Fields {
   const { acl } = rightsOf(bucket);
   const kept = (field: string) =>
     entriesOf(bucket.system, field).filter((one) => !isPublicEntry(one) && one !== '.rlistings');
-  const block = entriesOf(bucket.system, publicAccessField).filter((one) => !one.endsWith('Acls'));
   const grants = acl.grants.filter((grant) => !isPublicGrant(grant));
-  const system = withChanges(bucket.system, {
+  return withChanges(bucket.system, {
     [readAclField]: [...publicEntries[access], ...kept(readAclField)].join() || undefined,
     [writeAclField]: kept(writeAclField).join() || undefined,
-    [publicAccessField]: block.join() || undefined,
     ...(isPublicAcl(acl) && { [aclField]: encodeAcl({ ...acl, grants }) }),
   });
-  const fields = { metadata: bucket.metadata, system };
-  return access === 'off' ? withStrangersBlocked(fields, ending) : fields;
 }
 
 export const publicFields = (access: Exclude<PublicAccess, 'off'>): Fields => ({

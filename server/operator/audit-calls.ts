@@ -47,6 +47,7 @@ const described: Partial<Record<CallName, string>> = {
   'bucket-public': 'set public access of bucket',
   'bucket-website': 'set website of bucket',
   'bucket-links-end': 'end links of bucket',
+  'bucket-v2-links-allow': 'allow links of Signature Version 2 to bucket',
   'bucket-grant': 'grant access to bucket',
   'bucket-revoke': 'revoke access to bucket',
   'tenant-project-create': 'create project',

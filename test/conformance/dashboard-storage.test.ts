@@ -167,7 +167,7 @@ test('a bucket that its policy makes public is shown so, and Private closes it',
   await person.row('website').getByText('Private').waitFor();
 });
 
-test('a link ends by its button and with Private, and the badge tells of a new one', async () => {
+test('a link ends by its button and not with Private, and Version 2 can return', async () => {
   await bucketWith('outbox', ['a']);
   const share = async () => {
     await person.show('buckets/outbox');
@@ -179,10 +179,10 @@ test('a link ends by its button and with Private, and the badge tells of a new o
   const badge = (text: string) => person.page.locator('.state', { hasText: text }).waitFor();
   const first = await share();
   await person.page.getByRole('radio', { name: 'Private' }).check();
-  await person.page.getByText('Signature Version 4').waitFor();
+  await person.page.getByText('Existing links keep working').waitFor();
   await person.button('Save').click();
-  await badge('Private');
-  expect(await first()).toBe(401);
+  await badge('Shared by link');
+  expect(await first()).toBe(200);
   const second = await share();
   await badge('Shared by link');
   await checkPage(person, 'access with links');
@@ -190,6 +190,11 @@ test('a link ends by its button and with Private, and the badge tells of a new o
   await person.submit();
   await badge('Private');
   expect([await first(), await second()]).toEqual([401, 401]);
+  await person.page.getByText('Signature Version 2 are refused').waitFor();
+  await checkPage(person, 'access with ended links');
+  await person.button('Allow Version 2').click();
+  await person.submit();
+  await person.button('Allow Version 2').waitFor({ state: 'detached' });
 });
 
 test('Public read gives a public URL, and the policy editor refuses bad documents', async () => {

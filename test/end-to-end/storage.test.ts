@@ -286,7 +286,10 @@ describe("the operator's commands", () => {
       name: container,
       public: 'list',
     });
-    expect(await cloud.pileus(['bucket', 'public', container, 'off'])).toContain('Version 4');
+    const closed = await cloud.pileus(['bucket', 'public', container, 'off']);
+    expect(closed).toMatch(/Version 2 is refused.*Existing links keep working/s);
+    await cloud.pileus(['bucket', 'allow-v2-links', container]);
+    expect((await machine.call('bucket-show', { container })).refuses_v2_links).toBe(false);
   });
 
   test("a project's quota applies to its buckets, and its change is audited", async () => {

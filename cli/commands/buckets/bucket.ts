@@ -16,7 +16,8 @@ import { duCommand } from './du.ts';
 import { parseCode, renderForecast } from './erasure.ts';
 import { importCommand } from './import.ts';
 import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';
-import { type BucketInput, byName, withInput } from './naming.ts';
+import { linkCommands } from './links.ts';
+import { type BucketInput, byName, commandOn, withInput } from './naming.ts';
 import { restoreCommands } from './restore.ts';
 import { renderShardCount, shardCommands } from './shards.ts';
 
@@ -43,9 +44,6 @@ Examples:
   pileus bucket du photos                    shows what uses the space
   pileus user create ann --bucket photos     prints an S3 key for this bucket only`;
 
-const newLinks = `New presigned URLs need Signature Version 4 (in boto3, signature_version='s3v4') or a new IAM access key.
-New temporary URLs need a new Temp-URL-Key.`;
-
 const ofBucket = (name: string, about: string): Command => byName(cloudCommand(name, about));
 const named = ({ bucket, project }: BucketInput) => ({ container: bucket, project });
 
@@ -53,10 +51,9 @@ const named = ({ bucket, project }: BucketInput) => ({ container: bucket, projec
 const showing = (act: (input: Input) => Promise<BucketDetails>) =>
   withInput(async (input: Input) => {
     const bucket = await act(input);
-    const isClosed = (input.state ?? input.website) === 'off' && bucket.public === 'off';
-    print(
-      input.json === true ? bucket : renderBucket(bucket) + (isClosed ? `\n\n${newLinks}` : ''),
-    );
+    const isClosed = (input.state ?? input.website) === 'off';
+    const note = `\n\nExisting links keep working. To end them, run: ${commandOn(input, 'end-links')}`;
+    print(input.json === true ? bucket : renderBucket(bucket) + (isClosed ? note : ''));
   });
 
 export function bucketCommand(): Command {
@@ -75,7 +72,7 @@ export function bucketCommand(): Command {
   );
   return groupCommand('bucket', summaries.bucket, [
     ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
-    ...[...restoreCommands(), accessCommand(), publicCommand(), endLinksCommand()],
+    ...[...restoreCommands(), accessCommand(), publicCommand(), ...linkCommands()],
     ...[...grantCommands(), cancel, remove, importCommand(), ...shardCommands()],
   ]).addHelpText('after', examples);
 }
@@ -186,7 +183,7 @@ function quotaCommand(): Command {
 }
 
 function publicCommand(): Command {
-  const about = 'off makes it private: it blocks public policies and ACLs, and ends its links';
+  const about = 'off makes it private: it blocks public policies and ACLs; see also end-links';
   const command = ofBucket('public', "let anyone read a bucket's objects, or stop that")
     .addArgument(new Argument('<state>', about).choices(['on', 'off']))
     .option('--list', 'with on: also let anyone list the objects');
@@ -195,19 +192,6 @@ function publicCommand(): Command {
       if (input.list === true && input.state === 'off') command.error('error: --list needs on');
       const access = input.state === 'off' ? 'off' : input.list === true ? 'list' : 'read';
       return call(folderOf(input), 'bucket-public', { ...named(input), access });
-    }),
-  );
-}
-
-function endLinksCommand(): Command {
-  const about = "end all of a bucket's share links, presigned URLs, temporary URLs and forms";
-  return ofBucket('end-links', about).action(
-    withInput(async (input: Input) => {
-      const state = await call(folderOf(input), 'bucket-links-end', named(input));
-      const ended = `Ended the links to bucket ${input.bucket}.\n${newLinks}`;
-      const rest =
-        state.level === 'off' ? '' : `\nIt is not private yet: see \`pileus bucket show\`.`;
-      print(input.json ? { name: input.bucket, public: state.level } : ended + rest);
     }),
   );
 }
@@ -263,9 +247,13 @@ function renderBucket(bucket: BucketDetails): string {
     compression: renderSaving(bucket),
     quota: renderLimit(quota.bytes, 'bytes'),
     public: publicTexts[bucket.public],
+    links: bucket.refuses_v2_links
+      ? 'Signature Version 2 is refused; see `pileus bucket allow-v2-links`'
+      : undefined,
     grants: users.join(', ') || undefined,
     versioning: bucket.versioning,
     expiry: renderExpiry(bucket),
+    transitions: renderRules(bucket.transition_rules ?? 0),
     'Object Lock': renderLock(bucket),
     encryption: bucket.encryption ?? undefined,
     website: bucket.website_urls?.join('  ') || undefined,
@@ -316,8 +304,11 @@ function renderExpiry(bucket: BucketDetails): string | undefined {
     ...(objects ? [`objects after ${objects} days`] : []),
     ...(versions ? [`old versions after ${versions} days`] : []),
   ];
-  const others = lifecycle_rules - own.length;
+  const others = lifecycle_rules - own.length - (bucket.transition_rules ?? 0);
   const { expire_uploads_days: days } = bucket;
   if (days) own.push(`unfinished uploads after ${days} days`);
-  return [...own, ...(others > 0 ? [`${others} rules of S3 clients`] : [])].join(', ') || undefined;
+  return [...own, renderRules(others) ?? []].flat().join(', ') || undefined;
 }
+
+const renderRules = (count: number): string | undefined =>
+  count > 0 ? `${count} rule${count === 1 ? '' : 's'} of S3 clients` : undefined;

@@ -1,5 +1,6 @@
 /** How a command names its bucket. */
 import type { Command } from 'commander';
+import { shellWord } from '#common/system/environment';
 import type { BucketPath } from '#proxy';
 import { call } from '#server/operator/client';
 import { folderOf, type OutputOptions } from '../options.ts';
@@ -14,6 +15,12 @@ export const byName = (command: Command, optional?: 'optional'): Command =>
   command
     .argument(optional ? '[bucket]' : '<bucket>', 'an S3 bucket or Swift container')
     .option('--project <project>', 'its project, by name or id, if the name is ambiguous');
+
+/** Another command for the same bucket. */
+export function commandOn({ bucket, project }: BucketInput, verb: string): string {
+  const words = [verb, bucket, ...(project === undefined ? [] : ['--project', project])];
+  return `pileus bucket ${words.map(shellWord).join(' ')}`;
+}
 
 /** An action that gets its options and arguments by name. */
 export const withInput = <Input extends OutputOptions>(action: (input: Input) => Promise<void>) =>

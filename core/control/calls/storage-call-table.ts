@@ -52,6 +52,9 @@ export interface BucketDetails extends BucketSummary {
   readonly expire_uploads_days?: number | null;
   readonly object_lock?: LockOption | null;
   readonly lifecycle_rules?: number;
+  /** Of `lifecycle_rules`, those that only move objects to another class. */
+  readonly transition_rules?: number;
+  readonly refuses_v2_links?: boolean;
   readonly encryption?: string | null;
   readonly cors_origins?: readonly string[];
   /** The addresses of its website. `/~BUCKET/` redirects to the first. */
@@ -201,6 +204,7 @@ export const storageCallTable = {
   }).returns<PublicState & Pick<BucketDetails, 'website_urls'>>(),
   'bucket-website': takes({ ...bucketFor, isOn: Type.Boolean() }).returns<PublicState>(),
   'bucket-links-end': takes(bucketFor).returns<PublicState>(),
+  'bucket-v2-links-allow': takes(bucketFor).returns<PublicState>(),
   'bucket-grant': takes({ ...bucket, user: name, readOnly: flag }).returns<BucketDetails>(),
   'bucket-revoke': takes({ ...bucket, user: name }).returns<BucketDetails>(),
 

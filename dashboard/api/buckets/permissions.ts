@@ -20,6 +20,7 @@ export const chosenLevels = ['off', 'read', 'list'] as const;
 export interface BucketAccess {
   readonly level: (typeof chosenLevels)[number] | 'links' | 'per-object' | 'custom';
   readonly is_website: boolean;
+  readonly refuses_v2_links?: boolean;
 }
 
 export interface AccessSettings {
@@ -62,6 +63,11 @@ export const setWebsite = (bucket: string, enabled: boolean): Promise<void> =>
 
 export async function endLinks(bucket: string): Promise<void> {
   await ask<void>(bucket, 'links', { method: 'DELETE' });
+  accessChanges.value++;
+}
+
+export async function allowV2Links(bucket: string): Promise<void> {
+  await ask<void>(bucket, 'v2-links-ban', { method: 'DELETE' });
   accessChanges.value++;
 }
 

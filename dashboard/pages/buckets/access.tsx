@@ -6,6 +6,7 @@ import {
   accessChanges,
   accessOf,
   accessSettingsOf,
+  allowV2Links,
   type BucketAccess,
   blockFlags,
   chosenLevels,
@@ -73,11 +74,13 @@ interface AccessProps extends BucketProps {
 }
 
 export function AccessLevel({ bucket, access }: AccessProps) {
-  const [{ level }, bind] = useFields<{ level: string }>({ level: access.level });
+  // Links have a card of their own.
+  const present = access.level === 'links' ? 'off' : access.level;
+  const [{ level }, bind] = useFields<{ level: string }>({ level: present });
   const levels = new Set([
     'off',
-    ...(access.level === 'list' ? [] : [access.level]),
-    ...(access.level === 'custom' ? [] : chosenLevels),
+    ...(present === 'list' ? [] : [present]),
+    ...(present === 'custom' ? [] : chosenLevels),
   ] as const);
   const submit = async () => {
     if (chosenLevels.some((one) => one === level)) await setAccessLevel(bucket, level);
@@ -93,7 +96,7 @@ export function AccessLevel({ bucket, access }: AccessProps) {
         }))}
         {...bind('level')}
       />
-      {level === 'off' && access.level !== 'off' && <p class="notice">{p.buckets.endLinksWhy}</p>}
+      {level === 'off' && access.level !== 'off' && <p class="notice">{p.buckets.linksStay}</p>}
       {access.level === 'custom' && <p class="notice">{p.buckets.customWhy}</p>}
     </Form>
   );
@@ -115,7 +118,9 @@ export function AccessTab({ bucket }: BucketProps) {
             title={p.buckets.links}
             hint={p.buckets.linksHint}
             actions={<EndLinks bucket={bucket} />}
-          />
+          >
+            {access.refuses_v2_links && <AllowV2Links bucket={bucket} />}
+          </Card>
           {(access.is_website || may('buckets')) && <Website bucket={bucket} access={access} />}
         </>
       )}
@@ -136,6 +141,21 @@ function EndLinks({ bucket }: BucketProps) {
   );
 }
 
+function AllowV2Links({ bucket }: BucketProps) {
+  const allow = () =>
+    confirmAction(p.buckets.allowV2, p.buckets.allowV2Why, () => allowV2Links(bucket));
+  return (
+    <>
+      <p class="notice">{p.buckets.v2Refused}</p>
+      <div>
+        <Button icon="link" do={allow}>
+          {p.buckets.allowV2}
+        </Button>
+      </div>
+    </>
+  );
+}
+
 function Website({ bucket, access: { level, is_website: isServed } }: AccessProps) {
   const publish = () =>
     confirmAction(
@@ -144,7 +164,7 @@ function Website({ bucket, access: { level, is_website: isServed } }: AccessProp
       () => setWebsite(bucket, true),
     );
   const unpublish = () =>
-    confirmAction(p.buckets.unpublish, p.buckets.endLinksWhy, () => setWebsite(bucket, false));
+    confirmAction(p.buckets.unpublish, p.buckets.linksStay, () => setWebsite(bucket, false));
   return (
     <Card
       title={p.buckets.website}

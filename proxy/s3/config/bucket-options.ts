@@ -72,6 +72,10 @@ const isOfOption = ({ id, enabled, filter, newerNoncurrent }: LifecycleRule): bo
   filter.tags.length === 0 &&
   (filter.sizeAbove ?? filter.sizeBelow ?? newerNoncurrent) === undefined;
 
+const deletesNothing = (rule: LifecycleRule): boolean =>
+  !rule.expiredMarkers &&
+  (rule.expiration ?? rule.noncurrentDays ?? rule.newerNoncurrent ?? rule.abortDays) === undefined;
+
 export function optionsOf(container: Container) {
   const rules = documentOf(lifecycleDocument, container) ?? [];
   const ruleOf = (id: string) => rules.find((rule) => rule.id === id && isOfOption(rule));
@@ -82,6 +86,7 @@ export function optionsOf(container: Container) {
     expire_days: ruleOf(ruleIds.objects)?.expiration?.days ?? null,
     expire_versions_days: ruleOf(ruleIds.versions)?.noncurrentDays ?? null,
     lifecycle_rules: rules.length,
+    transition_rules: rules.filter(deletesNothing).length,
     encryption: documentOf(encryptionDocument, container)?.algorithm ?? null,
     is_website: container.system[websiteDocument.field] !== undefined,
     cors_origins: [

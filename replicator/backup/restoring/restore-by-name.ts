@@ -7,6 +7,7 @@ import {
   type ContainerName,
   containerNames,
   isManifest,
+  withLinksEnded,
   withStrangersBlocked,
 } from '#objects';
 import type { CloudParts } from '../cloud-parts.ts';
@@ -64,7 +65,8 @@ async function madePrivate(
 ) {
   const atMs = Math.floor(objects.internals.context.clock.nowUs() / 1000);
   const ofAccount = (await objects.accounts.get(account)).metadata;
-  return withStrangersBlocked({ metadata, system: withoutGrants(system) }, { atMs, ofAccount });
+  const closed = withStrangersBlocked(withoutGrants(system));
+  return withLinksEnded({ metadata, system: closed }, { atMs, ofAccount });
 }
 
 export async function restoreNamedVolume(

@@ -178,6 +178,11 @@ function publicCalls(parts: BucketCallParts, websiteUrls: WebsiteUrls) {
       await buckets.setOptions(bucket, { website: args.isOn });
       return await buckets.showPublic(bucket);
     },
+    'bucket-v2-links-allow': async (args) => {
+      const bucket = await findAuthorized(parts, args, 'allow-v2-links');
+      await buckets.allowV2Links(bucket);
+      return await buckets.showPublic(bucket);
+    },
     'bucket-links-end': async (args) => {
       const bucket = await findAuthorized(parts, args, 'end-links');
       await buckets.endLinks(bucket);

@@ -150,6 +150,10 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
       swift(cloud, `POST /${bucket}`, { headers: { [linkKey]: 'secret' } }),
     shows: async (cloud, { bucket }) => (await swift(cloud, `HEAD /${bucket}`)).headers[linkKey],
   },
+  'bucket-v2-links-allow': after(
+    setting('bucket-links-end', {}),
+    setting('bucket-v2-links-allow', {}, 'refuses_v2_links'),
+  ),
   'bucket-grant': grant,
   'bucket-revoke': after(grant, setting('bucket-revoke', { user: 'guest' }, 'grants')),
   'bucket-restore-start': {
