@@ -20,7 +20,7 @@ export {
   type RestorePreview,
   type RestoreStatus,
 } from './admin/bucket-restores.ts';
-export { type BucketSettings, bucketSettings } from './admin/bucket-settings.ts';
+export { type BucketSettings, bucketSettings, type PublicBlock } from './admin/bucket-settings.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
 export { type RequestRecord, type RequestStream, requestStreams } from './request-log/blocks.ts';

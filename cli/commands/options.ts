@@ -117,3 +117,12 @@ export function print(value: unknown, end = '\n'): void {
   const text = typeof value === 'string' ? value : JSON.stringify(value, null, 2);
   process.stdout.write(printableText(text + end));
 }
+
+/**
+ * For a document that a program reads, such as YAML, XML or a script, in which an escape would
+ * change a value. Only a terminal gets it escaped.
+ */
+export function printDocument(text: string, end = '\n'): void {
+  if (process.stdout.isTTY) print(text, end);
+  else process.stdout.write(text + end);
+}

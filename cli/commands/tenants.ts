@@ -2,7 +2,14 @@
 import { Command } from 'commander';
 import type { ApplyOptions } from '../tenants/apply-file.ts';
 import { localConnection, remoteConnection } from '../tenants/connection.ts';
-import { cloudCommand, type DataOptions, dataOption, folderOf, print } from './options.ts';
+import {
+  cloudCommand,
+  type DataOptions,
+  dataOption,
+  folderOf,
+  print,
+  printDocument,
+} from './options.ts';
 import { printableLine } from './printable.ts';
 
 const whichCloud = `
@@ -58,7 +65,7 @@ export const exportCommand = (): Command =>
         return print((await import('../tenants/file/tenants-file.ts')).tenantsSchema);
       const { exportCloud } = await import('../tenants/export-cloud.ts');
       const { text, undescribed } = await exportCloud((await connect(options, command)).call);
-      print(text, '');
+      printDocument(text, '');
       for (const one of undescribed)
         process.stderr.write(`warning: not exported: ${printableLine(one)}\n`);
     });

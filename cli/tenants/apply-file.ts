@@ -4,7 +4,7 @@
  * 1. Read the file, and name its mistakes.
  * 2. Read the cloud, compare, and name what the cloud could not do.
  * 3. Show the changes, and have those confirmed that need it.
- * 4. Make them, in the order of `stages`. Removals come last, so that a successor exists first.
+ * 4. Make them, in the order of `plan/order.ts`: access narrows before it widens.
  */
 import { Failure, isFailure } from '#common/failure';
 import { parseCode } from '../commands/buckets/erasure.ts';
@@ -14,8 +14,8 @@ import { isConfirmed } from '../confirm.ts';
 import { progressLine } from '../progress.ts';
 import type { Call, Connection } from './connection.ts';
 import { refuseMistakes, type TenantsFile } from './file/tenants-file.ts';
-import { Mistake } from './file/yaml-tree.ts';
-import { type Change, rankOf } from './plan/plan.ts';
+import { Mistake } from './file/yaml-document.ts';
+import { type Change, ordered, stepsOf } from './plan/order.ts';
 import { planTenants } from './plan/plan-tenants.ts';
 import { readCloud } from './read-cloud.ts';
 
@@ -44,7 +44,8 @@ export async function applyFile(file: TenantsFile, connection: Connection, optio
     await confirm(changes, options);
     await makeChanges(changes, connection.call);
   }
-  if (options.json === true) print({ changes, omitted, applied: applies });
+  const described = changes.map(({ steps: _, interim: __, ...change }) => change);
+  if (options.json === true) print({ changes: described, omitted, applied: applies });
   else if (changes.length > 0)
     print(
       `\n${applies ? 'Made' : 'A run without --dry-run would make'} ${counted(changes.length, 'change')}.`,
@@ -63,8 +64,8 @@ export async function planFile(
       if (!isFailure(error, 'invalid') && !isFailure(error, 'conflict')) throw error;
       plan.mistakes.push(new Mistake(line, `erasure: ${error.message}`));
     });
+  const changes = ordered(plan.changes, plan.mistakes);
   refuseMistakes(file.path, plan.mistakes);
-  const changes = plan.changes.toSorted((one, other) => rankOf(one) - rankOf(other));
   return { changes, omitted: plan.omitted.toSorted() };
 }
 
@@ -109,14 +110,16 @@ export async function confirm(changes: readonly Change[], options: ApplyOptions)
 
 export async function makeChanges(changes: readonly Change[], call: Call): Promise<void> {
   const line = progressLine();
+  let done = 0;
   try {
-    for (const [done, change] of changes.entries()) {
+    for (const { change, make, isLast } of stepsOf(changes)) {
       line.show({ what: 'Changes made:', done, total: changes.length, unit: 'steps' });
-      await change.make(call).catch((cause: unknown) => {
+      await make(call).catch((cause: unknown) => {
         if (!isFailure(cause)) throw cause;
         const message = `Cannot ${titleOf(change)}: ${cause.sentence.replace(/\.$/, '')}. ${done} of ${counted(changes.length, 'change')} were made, and applying the file again makes the rest`;
         throw new Failure(cause.kind, cause.code, message, { cause });
       });
+      if (isLast) done++;
     }
   } finally {
     line.end();

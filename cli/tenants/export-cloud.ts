@@ -1,6 +1,8 @@
 /** `pileus export`: the file that describes a cloud. It has no secret. */
 import type { Call } from './connection.ts';
+import type { Bucket } from './file/declarations.ts';
 import { renderTenants } from './file/tenants-file.ts';
+import { strangersIn } from './plan/plan-policy.ts';
 import { type Cloud, readCloud } from './read-cloud.ts';
 
 /** `undescribed` is what the cloud has and the file cannot say. */
@@ -10,7 +12,8 @@ export async function exportCloud(call: Call): Promise<{ text: string; undescrib
   return { text: renderTenants(cloud), undescribed: cloud.undescribed.toSorted() };
 }
 
-function omitImplied({ users, projects, administrator }: Cloud): void {
+function omitImplied(cloud: Cloud): void {
+  const { users, projects, administrator } = cloud;
   for (const { keys, roles } of users.values())
     for (const key of keys?.values() ?? [])
       if (roles?.size === 1 && roles.has(key.project ?? '')) key.project = undefined;
@@ -20,11 +23,26 @@ function omitImplied({ users, projects, administrator }: Cloud): void {
       const isOwn = user.startsWith(`${project}:`) && iamUsers?.has(name);
       return isOwn && !users.has(name) && name !== administrator ? name : user;
     };
-    for (const bucket of buckets?.values() ?? []) {
-      if (bucket.public === undefined) bucket.website = undefined;
+    for (const [name, bucket] of buckets ?? []) {
+      if (cloud.disabledProjects.has(project)) omitOpening(bucket, name);
+      omitImpliedAccess(bucket, cloud);
       bucket.grants = new Map(
         [...(bucket.grants ?? [])].map(([user, right]) => [shortened(user), right]),
       );
     }
   }
+}
+
+/** Without `public`, `website: on` would open all objects. */
+function omitImpliedAccess(bucket: Bucket, { newBlocks }: Cloud): void {
+  const isUsual = newBlocks.length === 0 && bucket.publicAccessBlock?.length === 0;
+  if (bucket.public === 'off' || isUsual) bucket.publicAccessBlock = undefined;
+  if (bucket.public === 'per-object' && !bucket.website) bucket.public = undefined;
+}
+
+/** The file cannot disable a project, and must not open what that keeps closed. */
+function omitOpening(bucket: Bucket, name: string): void {
+  if (bucket.public !== 'off') Object.assign(bucket, { public: undefined, website: undefined });
+  const { isPublic, isByAddress } = strangersIn(bucket.policy, name);
+  if (isPublic || isByAddress) bucket.policy = undefined;
 }

@@ -1,5 +1,5 @@
 /** Describes a running cloud in the terms of the file. */
-import { inParallel } from '#common';
+import { Failure, inParallel } from '#common';
 import type { UserSummary } from '#core/control/calls/call-results';
 import type { Cursor } from '#core/control/calls/storage-call-table';
 import {
@@ -8,7 +8,7 @@ import {
   tenantRoles,
   type VolumeSettings,
 } from '#core/control/calls/tenant-call-table';
-import type { BucketSettings } from '#proxy';
+import type { BucketSettings, PublicBlock } from '#proxy';
 import { isBucketName } from '#proxy/s3/request/bucket-name';
 import type { Call } from './connection.ts';
 import type { Bucket, Key, Project, Tenants, User, Volume } from './file/declarations.ts';
@@ -32,6 +32,11 @@ export interface Cloud {
   readonly undescribed: string[];
   /** What admits others to a bucket besides its grants, its policy and `public`. */
   readonly otherAcls: WeakMap<Bucket, readonly string[]>;
+  /** The buckets whose policy, or an ACL besides `public`, admits strangers. */
+  readonly custom: WeakSet<Bucket>;
+  readonly disabledProjects: ReadonlySet<string>;
+  /** The Block Public Access of a new bucket. */
+  newBlocks: readonly PublicBlock[];
   readonly policyOf: (json: string) => Policy;
 }
 
@@ -84,14 +89,16 @@ async function readProjects(call: Call): Promise<Cloud> {
     entries.push(...page.entries);
   }
   const { defaults, administrator } = page;
+  const disabled = entries.flatMap((one) => (one.is_disabled ? one.name : []));
   const projectIds = new Map(entries.map(({ name, id }) => [name, id]));
   return {
     projects: new Map(
       entries.map(({ name, limits }) => [name, { quotas: quotasOf(limits, defaults) }]),
     ),
     ...{ users: new Map(), administrator, projectIds, defaults, otherAcls: new WeakMap() },
-    undescribed: entries.flatMap((one) =>
-      one.is_disabled ? `project ${one.name}: it is disabled` : [],
+    ...{ custom: new WeakSet(), disabledProjects: new Set(disabled), newBlocks: [] },
+    undescribed: disabled.map(
+      (name) => `project ${name}: it is disabled, so its public access is left out`,
     ),
     ...{ volumeIds: new WeakMap(), ambiguous: new Set(), matching: new WeakSet() },
     policyOf: namingProjects(projectIds),
@@ -139,13 +146,12 @@ async function readUser(
       if (cloud.projects.has(name)) ofRoles.set(name, role);
   for (const { name, role } of held)
     if (ofRoles.get(name) !== role) note(`role ${role} in project ${name}`);
-  for (const key of keys) if (key.is_suspended) note(`the suspension of key ${key.access_key}`);
   const described = new Map<string, Key>();
-  for (const { access_key, name, expires_at, project } of keys)
+  for (const { access_key, name, expires_at, project, is_suspended } of keys)
     if (!cloud.projects.has(project)) note(`key ${access_key}`);
     else
       described.set(access_key, {
-        ...{ name: name || undefined, project },
+        ...{ name: name || undefined, project, suspended: is_suspended || undefined },
         expires: expires_at === null ? null : Date.parse(expires_at),
       });
   return {
@@ -171,6 +177,12 @@ async function readBuckets(call: Call, cloud: Cloud, { project, names, iam }: Bu
   let marker: string | undefined;
   do {
     const page = await call('tenant-bucket-list', { project, marker });
+    if (page.new_blocks === undefined) {
+      const message =
+        "The cloud runs release 0.7, which does not report Block Public Access. Upgrade it, or use that release's program";
+      throw new Failure('conflict', 'old-controller', message);
+    }
+    cloud.newBlocks = page.new_blocks;
     for (const one of page.buckets) {
       const acls = [...one.acls];
       const grants = new Map<string, 'read' | 'write'>();
@@ -181,24 +193,18 @@ async function readBuckets(call: Call, cloud: Cloud, { project, names, iam }: Bu
         else if (grants.get(user) !== 'write') grants.set(user, read_only ? 'read' : 'write');
       }
       const others = isBucketName(one.name) ? one.others : ['a Swift container without an S3 name'];
-      const closed = isClosedSite(one) ? ['its website, which would open all of its objects'] : [];
-      for (const what of [...others, ...closed, ...acls])
+      for (const what of [...others, ...acls])
         cloud.undescribed.push(`bucket ${one.name}: ${what}`);
       const policy = one.policy === null ? null : cloud.policyOf(one.policy);
       const bucket = { ...settingsOf(one), grants, policy };
       cloud.otherAcls.set(bucket, acls);
+      if (one.public === 'custom') cloud.custom.add(bucket);
       if (isBucketName(one.name)) buckets.set(one.name, bucket);
     }
     marker = page.next;
   } while (marker);
   return buckets;
 }
-
-const accessOf = (one: BucketSettings) =>
-  (['off', 'read', 'list'] as const).find((level) => level === one.public);
-
-/** Without `public`, `website: on` would open all of its objects on another cloud. */
-const isClosedSite = (one: BucketSettings) => one.is_website && accessOf(one) === undefined;
 
 function settingsOf(one: BucketSettings): Bucket {
   return {
@@ -215,7 +221,9 @@ function settingsOf(one: BucketSettings): Bucket {
     expireVersionsDays: one.expire_versions_days,
     encryption: one.is_encrypted,
     website: one.is_website,
-    public: accessOf(one),
+    public:
+      (['off', 'read', 'list'] as const).find((level) => level === one.public) ?? 'per-object',
+    publicAccessBlock: one.blocks,
     cors: one.cors_origins,
     lifecycle: new Map(one.lifecycle_rules.map(({ id, ...rule }) => [id, rule])),
     tags: new Map(one.tags),

@@ -23,13 +23,32 @@ export function readSmallFile(path: string, files = systemFiles, bytesMax = mib)
       cause: error,
     });
   }
-  if (bytes.length <= bytesMax) return bytes;
-  throw new Failure(
+  if (bytes.length > bytesMax) throw tooLarge(path, bytesMax);
+  return bytes;
+}
+
+/** For standard input, which may be a socket and so has no path. */
+export async function readSmallInput(
+  input: AsyncIterable<Buffer>,
+  name: string,
+  bytesMax = mib,
+): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of input) {
+    length += chunk.length;
+    if (length > bytesMax) throw tooLarge(name, bytesMax);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+const tooLarge = (name: string, bytesMax: number) =>
+  new Failure(
     'invalid',
     'unreadable-text',
-    `${path} is larger than ${bytesMax / mib} MiB, the limit. Check that it is the right file`,
+    `${name} is larger than ${bytesMax / mib} MiB, the limit. Check that it is the right file`,
   );
-}
 
 const causes: Readonly<Record<string, string>> = {
   ENOENT: 'does not exist',

@@ -83,7 +83,15 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
         access: request.body.level,
       });
       const is_website = Boolean(bucket.website_urls?.length);
-      return { body: { public_access: { level: bucket.public, is_website, refuses_v2_links: bucket.refuses_v2_links } } };
+      return {
+        body: {
+          public_access: {
+            level: bucket.public,
+            is_website,
+            refuses_v2_links: bucket.refuses_v2_links,
+          },
+        },
+      };
     },
   }),
   route.put('/v1/buckets/:name/website', {

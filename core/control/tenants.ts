@@ -16,7 +16,7 @@ const reads = [
 const changes = [
   ...['tenant-project-create', 'tenant-policy-set', 'tenant-grant-set', 'tenant-user-create'],
   ...['tenant-user-policy-set', 'tenant-role-set', 'tenant-key-set', 'quota-set'],
-  ...['bucket-create', 'bucket-quota', 'bucket-set'],
+  ...['bucket-create', 'bucket-quota', 'bucket-set', 'tenant-public-set', 'user-key-suspend'],
   ...['user-role', 'user-password', 'user-enable', 'user-disable', 'user-key-delete'],
   ...['volume-create', 'volume-set', 'volume-extend'],
 ] as const satisfies readonly CallName[];

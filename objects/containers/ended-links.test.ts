@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
-import { accountKeysFor, linksEndedMs, refusesV2Links, withLinksEnded, withV2LinksAllowed } from './ended-links.ts';
+import {
+  accountKeysFor,
+  linksEndedMs,
+  refusesV2Links,
+  withLinksEnded,
+  withV2LinksAllowed,
+} from './ended-links.ts';
 
 const ofAccount = { 'temp-url-key': 'one', 'temp-url-key-2': 'two', colour: 'red' };
 const bucket = { metadata: ofAccount, system: { versioning: 'enabled' } };

@@ -11,16 +11,16 @@ import {
   type Container,
   type ContainerChange,
   type Fields,
-  refusesV2Links,
-  withV2LinksAllowed,
   newBucketFields,
   type ObjectService,
   type Rates,
   ratesIn,
   readFolderUsage,
+  refusesV2Links,
   versioningOf,
   withLinksEnded,
   withRates,
+  withV2LinksAllowed,
 } from '#objects';
 import type { Code } from '#quorum';
 import {
@@ -155,11 +155,11 @@ export function bucketAdmin(
     },
     /** The system fields that every new bucket has. */
     newFields: async () => newBucketFields(parts),
-    /** In one write, so that the bucket never exists without its quota. */
+    /** In one write, so that the bucket never exists without its quota or its access settings. */
     create: async (
       path: BucketPath,
       quota: Partial<ObjectQuota>,
-      access: PublicAccess,
+      access: PublicAccess | Fields,
       code?: Code,
     ) => {
       checkBucketName(path.container);
@@ -168,7 +168,12 @@ export function bucketAdmin(
         account: path.account,
         name: path.container,
         metadata: withQuota({}, quota),
-        system: access === 'off' ? newBucketFields(parts) : publicFields(access),
+        system:
+          access === 'off'
+            ? newBucketFields(parts)
+            : typeof access === 'string'
+              ? publicFields(access)
+              : access,
         ...(code && { policy: builtInPolicyOf(code) }),
         globalName: true,
         exclusive: true,
@@ -203,7 +208,11 @@ export function bucketAdmin(
     showPublic: async (path: BucketPath): Promise<PublicState> => {
       const [bucket, ofAccount] = await Promise.all([open(path), metadataOf(path.account)]);
       const { is_website } = optionsOf(bucket);
-      return { level: publicLevelOf(bucket, ofAccount), is_website, refuses_v2_links: refusesV2Links(bucket) };
+      return {
+        level: publicLevelOf(bucket, ofAccount),
+        is_website,
+        refuses_v2_links: refusesV2Links(bucket),
+      };
     },
     endLinks: async (path: BucketPath) => {
       const ofAccount = await metadataOf(path.account);

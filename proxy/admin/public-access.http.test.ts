@@ -142,7 +142,8 @@ test('Version 2 can be allowed again, which revives no other link', async () => 
   await admin().setPublic(path, 'off');
   await admin().endLinks(path);
   await admin().allowV2Links(path);
-  expect(await ways()).toEqual(['presignedV2']);
+  // The form is signed with Version 2 too.
+  expect(await ways()).toEqual(['presignedV2', 'form']);
 });
 
 test('a key that is set again revives no ended link', async () => {

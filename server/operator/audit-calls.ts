@@ -52,6 +52,7 @@ const described: Partial<Record<CallName, string>> = {
   'bucket-revoke': 'revoke access to bucket',
   'tenant-project-create': 'create project',
   'tenant-policy-set': 'set policy of bucket',
+  'tenant-public-set': 'set public access of bucket',
   'tenant-grant-set': 'set grant of bucket',
   'tenant-user-create': 'create user',
   'tenant-user-policy-set': 'set policy of IAM user',
@@ -82,6 +83,7 @@ const shown = new Set([
   ...['bucket', 'regions', 'devices', 'ids', 'without', 'job', 'reason', 'durability', 'revision'],
   ...['path', 'folder', 'file', 'package', 'user', 'access', 'limits', 'keyName'],
   ...['prefix', 'mode', 'iam', 'right', 'policyName', 'paths', 'remove', 'retire', 'weights'],
+  ...['acl', 'block', 'blocks', 'unblock'],
 ]);
 
 const statuses: Partial<Record<FailureKind, number>> = {

@@ -15,6 +15,7 @@ const unannouncedFormatMax = 6;
  * `test/install/upgrade/new-arguments.test.ts` compares them with that release.
  */
 export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
+  'bucket-create': { blocks: 'pileus apply', policy: 'pileus apply' },
   'user-iam-create': { project: '--project' },
   'volume-clone': { project: '--project' },
   'volume-snapshot': { others: 'snapshots of several volumes' },

@@ -1,7 +1,14 @@
 /** `pileus settings …`: shows and changes the settings. */
 
 import { Command } from 'commander';
-import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
+import {
+  cloudCommand,
+  folderOf,
+  groupCommand,
+  type OutputOptions,
+  print,
+  printDocument,
+} from '../options.ts';
 import { changeSettings } from './change-settings.ts';
 
 export function settingsCommand(): Command {
@@ -11,7 +18,7 @@ export function settingsCommand(): Command {
       const settings = withoutSecrets(examineFolder(folderOf(options)).written);
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');
-      print(stringify(settings).trimEnd());
+      printDocument(stringify(settings).trimEnd());
     },
   );
   const reference = new Command('reference')

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { Failure } from '#common/failure';
 import { runnable } from '../../hints.ts';
-import { cloudCommand, type OutputOptions, print } from '../options.ts';
+import { cloudCommand, type OutputOptions, print, printDocument } from '../options.ts';
 import { volumeCall } from './volume-call.ts';
 
 /** Each snippet's key in the JSON output, and the only protocol that has it. */
@@ -69,7 +69,7 @@ async function exportVolume(volume: string, options: ExportOptions): Promise<voi
     for (const [name, value] of Object.entries(fields)) print(`${name.padEnd(12)}${value}`);
     process.stderr.write('For a libvirt <disk> element, add --snippet libvirt. See also --help.\n');
   } else {
-    print(texts[snippets[snippet].key] ?? '# This export needs no setup.');
+    printDocument(texts[snippets[snippet].key] ?? '# This export needs no setup.');
     const setup = setups[snippet];
     if (setup !== undefined && texts[snippets[setup].key] !== undefined)
       process.stderr.write(`The host first needs the commands of --snippet ${setup}.\n`);

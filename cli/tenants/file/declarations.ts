@@ -1,6 +1,8 @@
 /** Every field of the file. The check, the schema, the comparison and the export derive from it. */
+import { isFailure } from '#common/failure';
 import { badInput } from '#common/input/bad-input';
 import { parseOrigin } from '#common/input/urls';
+import { publicBlocks } from '#core/control/calls/storage-call-table';
 import { tenantRoles } from '#core/control/calls/tenant-call-table';
 import { checkTags } from '#proxy/s3/config/tags';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
@@ -15,19 +17,30 @@ import * as values from './values.ts';
 
 const { flag, integer, matching, oneOf, text } = values;
 
+/** Keystone's names have no space at either end. */
 const plainName = (lengthMax: number) =>
   matching(
-    new RegExp(`^(?!\\s)\\P{Cc}{1,${lengthMax}}(?<!\\s)$`, 'u'),
+    new RegExp(`^(?!\\s).{1,${lengthMax}}(?<!\\s)$`, 'su'),
     `a name of 1 to ${lengthMax} characters, without a space at either end`,
   );
+const label = matching(/^.{1,255}$/su, 'a name of 1 to 255 characters');
 const projectName = plainName(64);
 const iamName = matching(/^[\w+=,.@-]{1,128}$/, 'a name of letters, digits and + = , . @ _ -');
 
 export const keyFields = {
   secretEnv: field('The environment variable that holds its secret', values.secretInVariable),
   secretFile: field('The file that holds its secret, relative to this one', values.secretInFile),
-  name: field('A name to recognize it by', text(plainName(255))),
+  name: field('A name to recognize it by', text(label)),
   expires: field('When it stops working', orNone(values.instant), { initial: null }),
+  suspended: field(
+    'Suspends it. Only `pileus user key resume` ends a suspension',
+    scalar({ const: true }, (typed) => {
+      if (values.findFlag(typed) === true) return true;
+      throw badInput(
+        'expected true. To resume the key, remove this line and run `pileus user key resume`',
+      );
+    }),
+  ),
 };
 
 export const projectKeyFields = {
@@ -116,18 +129,6 @@ export const bucketSettings = {
   expireDays: expiry('objects and unfinished uploads'),
   expireVersionsDays: expiry('old versions'),
   encryption: field('Encrypt new objects on disk', flag, { initial: false }),
-  website: field('Serve it to anyone as a static site', flag, {
-    initial: false,
-    asks: (isOn) => (isOn ? 'a website is open to anyone' : "the bucket's links end"),
-  }),
-  public: field(
-    'Whether anyone may read, or list and read. off also blocks public policies and ACLs',
-    oneOf(['off', 'read', 'list'], ['off', 'read']),
-    {
-      asks: (access, _, isNew) =>
-        access === 'off' ? !isNew && "the bucket's links end" : `anyone can ${access} its objects`,
-    },
-  ),
   cors: field(
     'The origins whose pages may call it',
     {
@@ -142,20 +143,68 @@ export const bucketSettings = {
   ),
 };
 
+const blocks = listOf(oneOf(publicBlocks));
+
+/** What strangers can read, apart from the policy. */
+export const publicSettings = {
+  website: field('Serve it to anyone as a static site', flag, {
+    initial: false,
+    asks: (isOn) => isOn && 'a website is open to anyone',
+  }),
+  public: field(
+    'Whether anyone may read, or list and read. per-object leaves that to the policy and to the ACLs of objects, and off blocks those too',
+    oneOf(['off', 'per-object', 'read', 'list'], ['off', 'read']),
+    {
+      asks: (access, present) =>
+        access === 'per-object'
+          ? present === 'off' && 'objects with a public ACL become public'
+          : access !== 'off' && `anyone can ${access} its objects`,
+    },
+  ),
+  publicAccessBlock: field(
+    "The settings of S3's Block Public Access that are on",
+    {
+      ...blocks,
+      read: (node, reading) => {
+        const named = orNone(blocks).read(node, reading) ?? [];
+        return publicBlocks.filter((one) => named.includes(one));
+      },
+    },
+    {
+      asks: (wanted, present = [], isNew) =>
+        !isNew &&
+        present.some((one) => !wanted.includes(one)) &&
+        'public policies or ACLs can take effect',
+    },
+  ),
+};
+
+function checkTag(key: string, value: string): void {
+  try {
+    checkTags([[key, value]], 1);
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    throw badInput(
+      'a tag has only letters, digits, spaces and _ . : / = + - @. Its key has 1 to 128 of them and does not begin with aws:, and its value has at most 256',
+    );
+  }
+}
+
 const ruleId = (id: string) => {
-  plainName(255)(id);
+  label(id);
   if (/^pileus-expire(-versions)?$/.test(id))
     throw badInput('this ID belongs to expireDays or expireVersionsDays. Choose another');
 };
 
 export const bucketFields = {
   ...bucketSettings,
+  ...publicSettings,
   lifecycle: field('Further lifecycle rules, by ID', mapOf(ruleId, orNone(recordOf(ruleFields)))),
   tags: field(
     'Its tags',
     mapOf(
-      (key) => checkTags([[key, '']], 1),
-      text((value) => checkTags([['key', value]], 1)),
+      (key) => checkTag(key, ''),
+      text((value) => checkTag('key', value)),
     ),
   ),
   grants: field(
@@ -212,7 +261,7 @@ export const projectFields = {
     mapOf(iamName, recordOf(iamUserFields)),
   ),
   buckets: field('Buckets, by name', mapOf(checkBucketName, recordOf(bucketFields))),
-  volumes: field('Volumes, by name', mapOf(plainName(255), recordOf(volumeFields))),
+  volumes: field('Volumes, by name', mapOf(label, recordOf(volumeFields))),
 };
 
 const fileFields = {

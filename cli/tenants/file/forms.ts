@@ -3,7 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { InvalidArgumentError } from 'commander';
 import { isFailure } from '#common/failure';
 import { badInput } from '#common/input/bad-input';
-import { Mistake, type YamlEntry, type YamlNode } from './yaml-tree.ts';
+import { Mistake } from './yaml-document.ts';
+import type { YamlEntry, YamlNode } from './yaml-tree.ts';
 
 export interface Reading {
   readonly env: NodeJS.ProcessEnv;
@@ -56,6 +57,13 @@ export function scalar<T>(
     );
   };
   return { schema, read, write };
+}
+
+/** For a costly reader: all aliases of an anchor are one node. */
+export function once<T>(read: Form<T>['read']): Form<T>['read'] {
+  const known = new WeakMap<YamlNode, { readonly value: T }>();
+  return (node, reading) =>
+    known.getOrInsertComputed(node, () => ({ value: read(node, reading) })).value;
 }
 
 /** Null stands for the word `none`. */
@@ -120,12 +128,15 @@ export const recordOf = <F extends Fields>(fields: F): Form<Values<F>> => ({
     ),
 });
 
-function entriesOf(node: YamlNode, holder: object, { lines }: Reading) {
+/** A file with more is no file of tenants, and is not read further. */
+export const mistakesMax = 100;
+
+function entriesOf(node: YamlNode, holder: object, { lines, mistakes }: Reading) {
   if (node.kind === 'empty') return [];
   if (node.kind !== 'map')
     throw badInput(`expected lines such as \`name: value\`, not a ${node.kind}`);
   lines.set(holder, node.entries);
-  return node.entries;
+  return node.entries.entries().filter(() => mistakes.length < mistakesMax);
 }
 
 /** A word without a value may be a secret in the wrong place, and is not quoted. */

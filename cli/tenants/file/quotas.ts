@@ -2,7 +2,7 @@
 import { badInput } from '#common/input/bad-input';
 import type { ProjectPage } from '#core/control/calls/tenant-call-table';
 import { gibLimit, resources } from '../../commands/buckets/quota.ts';
-import { attempt, type Form, mapOf } from './forms.ts';
+import { attempt, type Form, mapOf, mistakesMax } from './forms.ts';
 import { bandwidth, formatSize, limit, numberLimit, requestRate, sizeLimit } from './values.ts';
 
 type Limit = number | 'default';
@@ -54,7 +54,8 @@ export const quotas: Form<Quotas> = {
     const limits = new Map<string, Limit>();
     if (node.kind === 'map') reading.lines.set(limits, node.entries);
     for (const [key, one] of nodes.read(node, reading))
-      attempt(reading, one.line, () => limits.set(key, limitForm(key).read(one, reading)), key);
+      if (reading.mistakes.length < mistakesMax)
+        attempt(reading, one.line, () => limits.set(key, limitForm(key).read(one, reading)), key);
     return limits;
   },
   write: (limits) =>

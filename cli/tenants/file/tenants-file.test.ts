@@ -2,7 +2,9 @@ import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { messageOf } from '#common/failure';
-import { parseTenants, renderTenants, tenantsSchema } from './tenants-file.ts';
+import { withCode } from '#common/testing/failures';
+import { printableText } from '../../commands/printable.ts';
+import { parseTenants, readTenantsInput, renderTenants, tenantsSchema } from './tenants-file.ts';
 
 const read = (text: string) =>
   parseTenants(text, 'tenants.yaml', { KEY: 'hunter2-secret' }).tenants;
@@ -27,6 +29,35 @@ test('names stay as they were typed, also through an export', () => {
   expect(read(exported)).toEqual(tenants);
   const ofHelm = parse(exported.replace(/.*<<.*/, ''), { version: '1.1', mapAsMap: true });
   expect([...ofHelm.get('projects').keys()].sort()).toEqual(names.sort());
+});
+
+test('an export holds nothing that a terminal acts on, and keeps every name', () => {
+  const names = ['\u2068שכר\u2069', 'a\u202eb', 'a\x1b[2J', 'a\x7f\x85b', 'a\nb', '“a”', 'a\u200b'];
+  const rules = names.map((name) => [name, { prefix: `${name} `, expireDays: 1 }]);
+  const buckets = { abc: { lifecycle: Object.fromEntries(rules), policy: { Statement: names } } };
+  const tenants = read(
+    printableText(JSON.stringify({ projects: Object.fromEntries(names.map((one) => [one, { buckets }])) })),
+  );
+  const exported = renderTenants(tenants);
+  expect([printableText(exported), read(exported)]).toEqual([exported, tenants]);
+  expect(Object.keys(parse(exported).projects).sort()).toEqual(names.sort());
+});
+
+test.each([
+  '---\nprojects: {p: {}}\n---\n',
+  '# made by a loop\n---\n# nothing\n---\nprojects: {p: {}}\n...\n---\n---',
+  'x-base: &base {}\nprojects: {p: *base}',
+])('the leftovers of a template do no harm in %j', (text) => {
+  expect([...(read(text).projects?.keys() ?? [])]).toEqual(['p']);
+});
+
+test('standard input is refused at the limit, and not read to its end', async () => {
+  let mib = 0;
+  async function* endless() {
+    for (const chunk = Buffer.alloc(2 ** 20, ' '); ; mib++) yield chunk;
+  }
+  await expect(readTenantsInput({}, endless())).rejects.toThrow(withCode('unreadable-text', '32 MiB'));
+  expect(mib).toBe(32);
 });
 
 test('anchors and merges share settings, and a field of its own wins', () => {
@@ -61,9 +92,20 @@ test.each([
   ],
   ['projects:\n\tp: {}', 'line 2 is indented with a tab'],
   ['projects: {}\n---\nusers: {}', 'line 2: a second document'],
+  ['projects:\n  “shop”:', 'line 2: a typographic quote'],
+  [withBucket('lifecycle: {old: {prefix: ‘tmp/’, expireDays: 7}}'), 'line 5: a typographic quote'],
+  [withBucket('lifecycle: {old: {prefix: tmp/\u00a0, expireDays: 7}}'), 'character U+00A0'],
+  ['projects:\n  sh\u200bop:', 'line 2: the invisible character U+200B'],
+  [withBucket('tags: {team: R&D}'), 'line 5: team: a tag has only letters'],
+  ['users: {ann: {keys: {ann-key: {suspended: false}}}}', 'pileus user key resume'],
+  [withBucket(`policy: {a: &a ${'x'.repeat(9_000)}, b: [${'*a,'.repeat(99)}]}`), 'too large'],
+  [withBucket(`policy: '{a: &a x, b: *a}'`), 'no anchor'],
+  [`x-0: &a0 x\n${Array.from({ length: 40 }, (_, at) => `x-${at + 1}: &a${at + 1} [*a${at}]\n`).join('')}`, 'line 33: this is nested'],
+  ['['.repeat(100_000), 'line 1: this is nested'],
+  ['{"n":1}\n'.repeat(300_000), 'line 2: this is not YAML'],
   ['# nothing', 'the file is empty'],
   [['a0: &a0 x', ...explosion].join('\n'), 'line 8: the aliases expand'],
-])('%j is refused', (text, cause) => {
+])('file %# is refused with its cause', (text, cause) => {
   expect(refusalOf(text)).toContain(cause);
 });
 

@@ -10,7 +10,7 @@ import { parseIsoTime } from '#common/time/iso-time';
 import { parseSchedule } from '#core/volume/schedules/schedule';
 import { bytesLimit, countLimit } from '../../commands/buckets/limits.ts';
 import { byteRate } from '../../commands/buckets/quota.ts';
-import { type Form, mapOf, scalar } from './forms.ts';
+import { type Form, mapOf, once, scalar } from './forms.ts';
 
 const string = { type: 'string' };
 const amount = { type: ['string', 'integer'] };
@@ -143,7 +143,7 @@ export const secretInVariable = scalar(
   unwritten,
 );
 
-export const secretInFile = scalar(
+const secretFile = scalar(
   string,
   (name, { folder }) => {
     const path = resolve(folder, name);
@@ -157,3 +157,5 @@ export const secretInFile = scalar(
   },
   unwritten,
 );
+
+export const secretInFile = { ...secretFile, read: once(secretFile.read) };

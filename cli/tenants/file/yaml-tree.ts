@@ -2,14 +2,21 @@
  * Reads YAML as a tree of texts with their lines. No scalar gets a type from its spelling, so `no`,
  * `010` and `2026-01-01` stay what was typed. Errors quote no content, which could be a secret.
  */
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseDocument } from 'yaml';
+import { isAlias, isMap, isScalar, isSeq, type Node } from 'yaml';
+import { depthMax, Mistake, parseYaml, tooDeep } from './yaml-document.ts';
 
-export type YamlNode = { readonly line: number; readonly size: number } & (
+/** `size` and `depth` are with aliases expanded. */
+export type YamlNode = {
+  readonly line: number;
+  readonly size: number;
+  readonly depth: number;
+} & Content;
+
+type Content =
   | { readonly kind: 'empty' }
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'list'; readonly items: readonly YamlNode[] }
-  | { readonly kind: 'map'; readonly entries: ReadonlyMap<string, YamlEntry> }
-);
+  | { readonly kind: 'map'; readonly entries: ReadonlyMap<string, YamlEntry> };
 
 export interface YamlEntry {
   /** Of the key. */
@@ -17,83 +24,81 @@ export interface YamlEntry {
   readonly value: YamlNode;
 }
 
-export class Mistake extends Error {
-  readonly line: number;
+/** A value counts as its characters, and so many more. */
+const nodeSize = 16;
+const sizeMax = 40_000_000;
 
-  constructor(line: number, cause: string) {
-    super(cause);
-    this.line = line;
-  }
-}
+/** What a word processor or a web page leaves in a value, where it looks like punctuation or air. */
+export const pasted = /^[‘’‚“”„]|^\s|\s$|[\u200b\u2060\ufeff]/;
 
-/** With aliases expanded. */
-const nodesMax = 2_000_000;
-const depthMax = 32;
-
-export function parseTree(text: string): YamlNode {
-  const lineCounter = new LineCounter();
-  // The library's own check for duplicate keys takes quadratic time.
-  const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false } as const;
-  const document = parseDocument(text, { ...options, lineCounter });
-  const lineAt = (offset: number) => Math.max(1, lineCounter.linePos(offset).line);
-  const [error] = document.errors;
-  if (error?.code === 'MULTIPLE_DOCS')
-    throw new Mistake(lineAt(error.pos[0]), 'a second document begins. Merge them, without `---`');
-  if (error !== undefined)
-    throw new Mistake(lineAt(error.pos[0]), `this is not YAML: ${causeOf(error.message)}`);
+export function parseTree(text: string, { allowsAliases = true } = {}): YamlNode {
+  const { contents, lineAt } = parseYaml(text);
   const anchors = new Map<string, YamlNode>();
-  const convert = (node: unknown, around: number, depth: number): YamlNode => {
+  // Of all values so far, so that no alias is copied before it is counted.
+  let size = 0;
+  let deepest = 0;
+  const count = (line: number, more: number, depth: number) => {
+    size += more;
+    deepest = Math.max(deepest, depth);
+    if (depth > depthMax) throw tooDeep(line);
+    if (size > sizeMax) throw new Mistake(line, 'the aliases expand to too many values');
+  };
+  const convert = (node: unknown, around: number, level: number): YamlNode => {
     if (!isAlias(node) && !isScalar(node) && !isSeq(node) && !isMap(node))
-      return { kind: 'empty', line: around, size: 1 };
+      return { kind: 'empty', line: around, size: nodeSize, depth: 0 };
     const line = node.range ? lineAt(node.range[0]) : around;
-    if (depth > depthMax) throw new Mistake(line, `this is nested more than ${depthMax} times`);
     if (isAlias(node)) {
       const target = anchors.get(node.source);
-      if (target !== undefined) return target;
-      throw new Mistake(
-        line,
-        'no anchor before it has this name. Quote a value that begins with *',
-      );
+      if (target === undefined)
+        throw new Mistake(
+          line,
+          'no anchor before it has this name. Quote a value that begins with *',
+        );
+      count(line, target.size, level + target.depth);
+      return target;
     }
-    const tree = nodeOf(node, line, (child, at) => convert(child, at, depth + 1));
-    if (tree.size > nodesMax) throw new Mistake(line, 'the aliases expand to too many values');
-    if (node.anchor !== undefined) anchors.set(node.anchor, tree);
+    const before = { size, deepest };
+    deepest = 0;
+    count(line, nodeSize + (isScalar(node) ? String(node.value).length : 0), level);
+    const content = contentOf(node, line, (child, at) => convert(child, at, level + 1));
+    const tree = Object.assign(content, { line, size: size - before.size, depth: deepest - level });
+    deepest = Math.max(deepest, before.deepest);
+    if (node.anchor !== undefined && allowsAliases) anchors.set(node.anchor, tree);
     return tree;
   };
-  return convert(document.contents, 1, 0);
+  return convert(contents, 1, 0);
 }
-
-/** The library's messages end with the token that they are about. */
-const causeOf = (message: string): string => message.split(/: |"| \\/, 1)[0] ?? '';
 
 type Convert = (node: unknown, line: number) => YamlNode;
 
-function nodeOf(node: Node, line: number, convert: Convert): YamlNode {
+function contentOf(node: Node, line: number, convert: Convert): Content {
   if (node.tag !== undefined && node.tag !== 'tag:yaml.org,2002:str')
     throw new Mistake(line, 'a YAML tag is not allowed. Quote a value that begins with !');
-  if (isSeq(node)) {
-    const items = node.items.map((item) => convert(item, line));
-    return { kind: 'list', line, items, size: items.reduce((sum, one) => sum + one.size, 1) };
-  }
+  if (isSeq(node)) return { kind: 'list', items: node.items.map((item) => convert(item, line)) };
   if (isMap(node)) return mapOf(node.items, line, convert);
   const text = isScalar(node) ? String(node.value ?? '') : '';
-  const isNull = isScalar(node) && node.type === 'PLAIN' && /^(|~|null|Null|NULL)$/.test(text);
-  return isNull ? { kind: 'empty', line, size: 1 } : { kind: 'text', line, text, size: 1 };
+  if (!isScalar(node) || node.type !== 'PLAIN') return { kind: 'text', text };
+  const [found] = pasted.exec(text) ?? [];
+  if (found !== undefined) {
+    const code = found.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
+    const cause = /[‘’‚“”„]/.test(found)
+      ? 'a typographic quote would become a part of the value. Use " instead'
+      : `the invisible character U+${code} would become a part of the value. Remove it`;
+    throw new Mistake(line, `${cause}, or put the whole value in " to keep the character`);
+  }
+  return /^(|~|null|Null|NULL)$/.test(text) ? { kind: 'empty' } : { kind: 'text', text };
 }
 
 function mapOf(
   pairs: readonly { readonly key: unknown; readonly value: unknown }[],
   line: number,
   convert: Convert,
-): YamlNode {
+): Content {
   const entries = new Map<string, YamlEntry>();
   const merged: [string, YamlEntry][] = [];
-  let size = 1;
   for (const pair of pairs) {
     const key = convert(pair.key, line);
     const value = convert(pair.value, key.line);
-    size += value.size;
-    if (size > nodesMax) throw new Mistake(key.line, 'the aliases expand to too many values');
     // A name such as `null` is a name like any other.
     const plain = isScalar(pair.key) ? String(pair.key.value ?? '') : undefined;
     const name = key.kind === 'text' ? key.text : plain;
@@ -111,5 +116,5 @@ function mapOf(
     entries.set(name, { line: key.line, value });
   }
   for (const [name, entry] of merged) if (!entries.has(name)) entries.set(name, entry);
-  return { kind: 'map', line, entries, size };
+  return { kind: 'map', entries };
 }

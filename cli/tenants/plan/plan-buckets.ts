@@ -2,22 +2,14 @@
 import { parseCode } from '../../commands/buckets/erasure.ts';
 import { resources } from '../../commands/buckets/quota.ts';
 import type { Call } from '../connection.ts';
-import { type Bucket, bucketSettings, ruleFields } from '../file/declarations.ts';
+import { bucketSettings, ruleFields } from '../file/declarations.ts';
 import type { Values } from '../file/forms.ts';
-import type { Change, Difference, Plan } from './plan.ts';
-import { findPolicyChange } from './plan-policy.ts';
-
-interface Subject {
-  readonly project: string;
-  readonly container: string;
-  readonly wanted: Bucket;
-  readonly present: Bucket | undefined;
-}
+import { type Change, inTurn, type Make } from './order.ts';
+import type { Difference, Plan } from './plan.ts';
+import { findPolicyChange, storedText } from './plan-policy.ts';
+import { planPublic, type BucketSubject as Subject } from './plan-public.ts';
 
 type Settings = Difference<typeof bucketSettings>;
-
-const { website, public: access, ...closedSettings } = bucketSettings;
-const openingSettings = { website, public: access };
 
 export function planBuckets(plan: Plan): void {
   const { projects } = plan.cloud;
@@ -57,24 +49,11 @@ function planBucket(plan: Plan, subject: Subject): void {
     line,
     bucket: container,
   });
-  const isOpened = wanted.public !== 'off';
-  // The policy may deny what opening the bucket allows, and the run may stop between the two.
-  const opensLate =
-    isOpened &&
-    present?.public !== 'list' &&
-    Boolean(wanted.public ?? wanted.website) &&
-    wanted.policy !== null &&
-    policy !== undefined;
-  const settings: Settings = plan.compare(
-    opensLate ? closedSettings : bucketSettings,
-    wanted,
-    present,
-  );
+  const settings: Settings = plan.compare(bucketSettings, wanted, present);
   const { changed, details, asks } = settings;
-  if (opensLate) planOpening(plan, subject);
-  // A website opens the bucket, and so does a policy, unless the same change says otherwise.
-  if (changed.website !== undefined || (policy?.isPublic && !isOpened))
-    changed.public = wanted.public;
+  const { blocks, narrow, widen, ...access } = planPublic(plan, subject, policy);
+  details.push(...access.details);
+  asks.push(...access.asks);
   const lifecycleRules = planRules(plan, subject, settings);
   const tags = [...(wanted.tags ?? [])].filter(([key, value]) => present?.tags?.get(key) !== value);
   details.push(...tags.map(([key, value]) => `tag ${key}: ${value}`));
@@ -83,30 +62,40 @@ function planBucket(plan: Plan, subject: Subject): void {
     ...(tags.length > 0 && { tags }),
     ...(lifecycleRules.length > 0 && { lifecycleRules }),
   };
-  if (present === undefined || details.length > 0 || changed.public !== undefined)
+  const create: Make = (call) => {
+    const text = storedText(plan, policy?.document ?? null) ?? undefined;
+    const { quota: quotaBytes, objects: quotaObjects, erasure } = changed;
+    const code = erasure && parseCode(erasure);
+    return call('bucket-create', {
+      ...named,
+      quotaBytes,
+      quotaObjects,
+      code,
+      blocks,
+      policy: text,
+    });
+  };
+  const set: Make = (call) => setBucket(call, subject, { changed, more });
+  if (present === undefined || details.length > 0)
     plan.changes.push({
       ...{ action: present ? 'change' : 'create', kind: 'bucket', name: container, details, asks },
-      make: (call) => setBucket(call, subject, { changed, more }),
+      steps: present ? { prepare: set, narrow, widen } : { widen: inTurn(create, set, widen) },
     });
-  if (policy !== undefined)
-    plan.changes.push({
-      ...{ action: policy.action, kind: 'policy', name: `of bucket ${container}` },
-      asks: [
-        ...(policy.isPublic && isOpened ? ['it admits anyone'] : []),
-        ...(policy.isByAddress ? ['it admits anyone from the addresses that it names'] : []),
-      ],
-      make: (call) => call('tenant-policy-set', { ...named, policy: policy.render(), isOpened }),
-    });
-}
-
-function planOpening(plan: Plan, { project, container, wanted, present }: Subject): void {
-  const { changed, details, asks } = plan.compare(openingSettings, wanted, present);
-  const options = { website: changed.website, access: wanted.public };
-  if (details.length > 0)
-    plan.changes.push({
-      ...{ action: 'change', kind: 'bucket', name: container, details, asks, isLate: true },
-      make: (call) => call('bucket-set', { project, container, ...options }),
-    });
+  if (policy === undefined) return;
+  const isOpened = wanted.public !== 'off' && wanted.publicAccessBlock === undefined;
+  const turn: Make = (call) =>
+    call('tenant-policy-set', { ...named, policy: storedText(plan, policy.document), isOpened });
+  const isAdmitting = isOpened || !blocks.includes('RestrictPublicBuckets');
+  plan.changes.push({
+    ...{ action: policy.action, kind: 'policy', name: `of bucket ${container}` },
+    warning: policy.warning,
+    asks: [
+      ...(policy.isPublic && isAdmitting ? ['it admits anyone'] : []),
+      ...(policy.isByAddress ? ['it admits anyone from the addresses that it names'] : []),
+    ],
+    // A new bucket is created with its policy.
+    steps: present ? { turn } : { widen: inTurn() },
+  });
 }
 
 function refuseContradictions(plan: Plan, { wanted, present }: Subject): void {
@@ -185,9 +174,10 @@ async function setBucket(
   // An erasure code is refused while the bucket has chosen SSDs.
   if (erasure !== undefined && present?.disks === 'ssd')
     await call('bucket-set', { ...named, disks: changed.disks });
-  if (present === undefined || erasure !== undefined)
-    await call('bucket-create', { ...limits, code: erasure && parseCode(erasure) });
-  else if ((quotaBytes ?? quotaObjects) !== undefined) await call('bucket-quota', limits);
+  if (present && erasure !== undefined)
+    await call('bucket-create', { ...limits, code: parseCode(erasure) });
+  else if (present && (quotaBytes ?? quotaObjects) !== undefined)
+    await call('bucket-quota', limits);
   const rates = {
     [resources.requests]: changed.requests,
     [resources.bandwidth]: changed.bandwidth,
@@ -203,8 +193,8 @@ async function setBucket(
     objectLock: changed.objectLock ?? undefined,
     expireDays: daysOf(changed.expireDays),
     expireVersionsDays: daysOf(changed.expireVersionsDays),
-    ...{ encryption: changed.encryption, website: changed.website, disks: changed.disks },
-    ...{ access: changed.public, corsOrigins: changed.cors, ...more },
+    ...{ encryption: changed.encryption, disks: changed.disks },
+    ...{ corsOrigins: changed.cors, ...more },
   };
   if (Object.values(options).some((one) => one !== undefined))
     await call('bucket-set', { ...named, ...options });
@@ -213,14 +203,14 @@ async function setBucket(
 function planGrants(plan: Plan, { project, container, wanted, present }: Subject): void {
   const change = (user: string, right: string | null): Change => {
     const before = present?.grants?.get(user);
+    const make: Make = (call) =>
+      call('tenant-grant-set', { project, container, user, right: right ?? 'none' });
     return {
       action: right === null ? 'remove' : before ? 'change' : 'create',
       kind: 'grant',
       name: `of bucket ${container} to ${user}`,
       details: [[before, right].filter(Boolean).join(' -> ')],
-      isEarly: before === 'write' && right === 'read',
-      make: (call) =>
-        call('tenant-grant-set', { project, container, user, right: right ?? 'none' }),
+      steps: { [right === null || before === 'write' ? 'narrow' : 'widen']: make },
     };
   };
   const named = new Set<string>();

@@ -65,9 +65,12 @@ function planProject(plan: Plan, name: string, { quotas }: Project): void {
   if (present !== undefined && details.length === 0) return;
   plan.changes.push({
     ...{ action: present ? 'change' : 'create', kind: 'project', name, details },
-    make: async (call) => {
-      if (!present) cloud.projectIds.set(name, (await call('tenant-project-create', { name })).id);
-      if (details.length > 0) await call('quota-set', { name, limits });
+    steps: {
+      prepare: async (call) => {
+        if (!present)
+          cloud.projectIds.set(name, (await call('tenant-project-create', { name })).id);
+        if (details.length > 0) await call('quota-set', { name, limits });
+      },
     },
   });
 }
@@ -96,11 +99,13 @@ function planVolumes(plan: Plan, project: string, { volumes }: Project): void {
     plan.changes.push({
       ...{ action: present ? 'change' : 'create', kind: 'volume', name: `${project}:${name}` },
       ...{ details, asks },
-      make: async (call) => {
-        if (!volume)
-          return await call('volume-create', { name, project, size, encrypt, ...settings });
-        if (size !== undefined) await call('volume-extend', { volume, size });
-        return await call('volume-set', { volume, ...settings });
+      steps: {
+        widen: async (call) => {
+          if (!volume)
+            return await call('volume-create', { name, project, size, encrypt, ...settings });
+          if (size !== undefined) await call('volume-extend', { volume, size });
+          return await call('volume-set', { volume, ...settings });
+        },
       },
     });
   }

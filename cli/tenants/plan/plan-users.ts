@@ -1,25 +1,18 @@
 /** The changes of users, and of their roles, keys and policies. */
-import type { TenantRole } from '#core/control/calls/tenant-call-table';
+import { type TenantRole, tenantRoles } from '#core/control/calls/tenant-call-table';
+import { type User, userFields } from '../file/declarations.ts';
+import type { Policy } from '../file/policy.ts';
+import { passwordOf } from '../read-cloud.ts';
+import { type Change, inTurn, type Make } from './order.ts';
+import type { Plan } from './plan.ts';
+import { planKey, rolesOf, type UserSubject as Subject } from './plan-key.ts';
 import {
-  type Key,
-  keyFields,
-  projectKeyFields,
-  type User,
-  userFields,
-} from '../file/declarations.ts';
-import { passwordOf, secretOf } from '../read-cloud.ts';
-import type { Change, Plan } from './plan.ts';
-import { findPolicyChange } from './plan-policy.ts';
-
-interface Subject {
-  readonly name: string;
-  /** The project of an IAM user. */
-  readonly iam: string | undefined;
-  /** As commands name it. */
-  readonly reference: string;
-  readonly wanted: User | undefined;
-  readonly present: User | undefined;
-}
+  findPolicyChange,
+  principalsIn,
+  stageOf,
+  storableInterim,
+  storedText,
+} from './plan-policy.ts';
 
 type Users = ReadonlyMap<string, User> | undefined;
 
@@ -45,7 +38,7 @@ export function planUsers(plan: Plan, caller: string | undefined): void {
   for (const subject of subjects) {
     const { wanted, iam, reference } = subject;
     if (wanted !== undefined) {
-      planUser(plan, subject, wanted, iam === undefined && principals.has(reference));
+      planUser(plan, subject, wanted, principals.has(subject.name));
       planRoles(plan, subject, wanted);
       for (const [accessKey, key] of wanted.keys ?? []) planKey(plan, subject, accessKey, key);
       planPolicies(plan, subject, wanted);
@@ -106,47 +99,38 @@ function usersInPolicies({ file }: Plan): Set<string> {
   const buckets = [...(file.tenants.projects?.values() ?? [])].flatMap((one) => [
     ...(one.buckets?.values() ?? []),
   ]);
-  return new Set(JSON.stringify(buckets.map(({ policy }) => policy)).match(/(?<=:user\/)[^"]+/g));
+  return new Set(buckets.flatMap(({ policy }) => principalsIn(policy)).map(({ name }) => name));
 }
 
-/** A policy cannot name a disabled user, so one that `isPrincipal` is disabled afterwards. */
+/** A user that `isPrincipal` must exist before the policy that names it is stored. */
 function planUser(
   plan: Plan,
   { name, iam, reference, present }: Subject,
   user: User,
   isPrincipal: boolean,
 ): void {
-  const isLate = isPrincipal && user.enabled === false;
-  if (isLate && present?.enabled !== false)
-    plan.changes.push({
-      ...{ action: 'change', kind: 'user', name, details: ['enabled: false'], isLate },
-      make: (call) => call('user-disable', { name }),
-    });
-  const wanted = isLate ? { enabled: undefined } : user;
   if (user.passwordEnv && user.passwordFile)
     plan.refuse(user, 'passwordFile', 'give either passwordEnv or passwordFile');
-  const { changed, details, asks } = plan.compare({ enabled: userFields.enabled }, wanted, present);
+  const { changed, details, asks } = plan.compare({ enabled: userFields.enabled }, user, present);
   const password = plan.cloud.matching.has(user) ? undefined : passwordOf(user);
   if (password !== undefined) details.push('a new password');
   if (password !== undefined && present) asks.push('its former password and its tokens end');
   if (present !== undefined && details.length === 0) return;
   const [project] = rolesOf(user, undefined);
+  const create: Make = (call) => call('tenant-user-create', { name, iam, project });
+  const enable: Make = (call) => call('user-enable', { name: reference });
+  const restrict: Make = async (call) => {
+    if (changed.enabled === false) await call('user-disable', { name: reference });
+    if (password !== undefined) await call('user-password', { name, password });
+  };
+  const ofNew = isPrincipal
+    ? { prepare: create, widen: restrict }
+    : { widen: inTurn(create, restrict) };
   plan.changes.push({
     ...{ action: present ? 'change' : 'create', kind: 'user', name: reference, details, asks },
-    make: async (call) => {
-      if (!present) await call('tenant-user-create', { name, iam, project });
-      if (changed.enabled !== undefined)
-        await call(changed.enabled ? 'user-enable' : 'user-disable', { name: reference });
-      if (password !== undefined) await call('user-password', { name, password });
-    },
+    steps: present ? { narrow: restrict, widen: changed.enabled ? enable : undefined } : ofNew,
   });
 }
-
-/** The projects in which the user has a role afterwards. */
-const rolesOf = (wanted: User | undefined, present: User | undefined): string[] =>
-  [...new Map([...(present?.roles ?? []), ...(wanted?.roles ?? [])])].flatMap(([project, role]) =>
-    role === null ? [] : project,
-  );
 
 const roleChange = (
   { name, present }: Subject,
@@ -154,6 +138,11 @@ const roleChange = (
   role: TenantRole | null,
 ): Change => {
   const before = present?.roles?.get(project);
+  const isLower = !role || (before && tenantRoles.indexOf(role) > tenantRoles.indexOf(before));
+  const make: Make = (call) =>
+    role === null
+      ? call('user-role', { name, project, role: 'none' })
+      : call('tenant-role-set', { name, project, role });
   return {
     action: role === null ? 'remove' : before ? 'change' : 'create',
     kind: 'role',
@@ -162,10 +151,7 @@ const roleChange = (
     asks: [before, role].includes('admin')
       ? [`it ${role === 'admin' ? 'gains' : 'loses'} a role that administers the whole cloud`]
       : [],
-    make: (call) =>
-      role === null
-        ? call('user-role', { name, project, role: 'none' })
-        : call('tenant-role-set', { name, project, role }),
+    steps: { [isLower ? 'narrow' : 'widen']: make },
   };
 };
 
@@ -177,69 +163,11 @@ function planRoles(plan: Plan, subject: Subject, { roles }: User): void {
       plan.changes.push(roleChange(subject, project, role));
 }
 
-const losesRole = ({ prunes }: Plan, { wanted, present }: Subject, project: string): boolean =>
-  present?.roles?.has(project) === true &&
-  (wanted?.roles?.has(project) ? wanted.roles.get(project) === null : prunes);
-
-function planKey(plan: Plan, subject: Subject, key: string, wanted: Key): void {
-  const { name, iam, reference } = subject;
-  const present = subject.present?.keys?.get(key);
-  if (wanted.secretEnv && wanted.secretFile)
-    plan.refuse(wanted, 'secretFile', 'give either secretEnv or secretFile');
-  const [only, other] = rolesOf(
-    subject.wanted,
-    subject.wanted?.roles?.size ? undefined : subject.present,
-  );
-  const byDefault = iam ?? (other ? undefined : only);
-  const moved = losesRole(plan, subject, present?.project ?? '') ? byDefault : undefined;
-  const project = wanted.project ?? moved ?? present?.project ?? byDefault;
-  if (project === undefined)
-    plan.refuse(
-      subject.wanted?.keys,
-      key,
-      `the key ${key} needs a project, since ${name} has not exactly one role`,
-    );
-  else if (!plan.hasProject(project))
-    plan.refuse(wanted, 'project', `there is no project ${project}. Add it under projects`);
-  const { name: keyName, expires } = keyFields;
-  const fields = { name: keyName, expires, project: projectKeyFields.project };
-  const { changed, details, asks } = plan.compare(
-    fields,
-    present ? { ...wanted, project } : wanted,
-    present,
-  );
-  if (present && changed.project !== undefined) asks.push(`its clients get project ${project}`);
-  const secret = plan.cloud.matching.has(wanted) ? undefined : secretOf(wanted);
-  if (present && secret !== undefined) {
-    details.push('a new secret');
-    asks.push('clients with the former secret are refused');
-  }
-  if (present !== undefined && details.length === 0) return;
-  const terms = { keyName: changed.name, expiresAtMs: changed.expires };
-  const isUnknown = present === undefined && secret === undefined;
-  plan.changes.push({
-    ...{
-      action: present ? 'change' : 'create',
-      kind: 'key',
-      name: `${key} of ${reference}`,
-      details,
-      asks,
-    },
-    warning: isUnknown
-      ? 'nobody can use it until secretEnv or secretFile gives it a secret'
-      : undefined,
-    make: (call) => call('tenant-key-set', { name, iam, key, secret, project, ...terms }),
-  });
-}
-
 function planPolicies(plan: Plan, { name, iam, reference, present }: Subject, { policies }: User) {
   for (const [policyName, wanted] of policies ?? []) {
     const line = plan.file.lineOf(policies, policyName);
-    const change = findPolicyChange(plan, {
-      wanted,
-      present: present?.policies?.get(policyName),
-      line,
-    });
+    const former = present?.policies?.get(policyName) ?? null;
+    const change = findPolicyChange(plan, { wanted, present: former, line });
     if (change === undefined) continue;
     if (policyName.startsWith('bucket-') && !present?.policies?.has(policyName))
       plan.refuse(
@@ -247,10 +175,17 @@ function planPolicies(plan: Plan, { name, iam, reference, present }: Subject, { 
         policyName,
         'names that begin with bucket- belong to grants. Choose another',
       );
+    const store =
+      (policy: Policy | null): Make =>
+      (call) =>
+        call('tenant-user-policy-set', { name, iam, policyName, policy: storedText(plan, policy) });
+    // A new user has no key yet.
+    const stage = present ? stageOf(former, change.document) : 'widen';
+    const interim = stage === 'turn' ? store(storableInterim(former, change.document)) : undefined;
     plan.changes.push({
       ...{ action: change.action, kind: 'policy', name: `${policyName} of ${reference}` },
-      make: (call) =>
-        call('tenant-user-policy-set', { name, iam, policyName, policy: change.render() }),
+      steps: { [stage]: store(change.document) },
+      interim: interim && { user: reference, make: interim },
     });
   }
 }
@@ -265,7 +200,7 @@ function planOmitted(plan: Plan, subject: Subject): void {
       plan.prune({
         ...{ action: 'remove', kind: 'key', name: `${key} of ${reference}` },
         asks: ['its secret is lost, and its clients are refused'],
-        make: (call) => call('user-key-delete', { name: reference, key }),
+        steps: { narrow: (call) => call('user-key-delete', { name: reference, key }) },
       });
   for (const project of present?.roles?.keys() ?? [])
     if (isNamed(project) && !wanted?.roles?.has(project))

@@ -1,39 +1,10 @@
 /** What a comparison of the file with the cloud collects. It calls nothing. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Call } from '../connection.ts';
 import type { Field, Fields, Values } from '../file/forms.ts';
 import type { TenantsFile } from '../file/tenants-file.ts';
-import { Mistake } from '../file/yaml-tree.ts';
+import { Mistake } from '../file/yaml-document.ts';
 import type { Cloud } from '../read-cloud.ts';
-
-/**
- * In the order in which they are made: a grant needs its user, and a policy its principals. Buckets
- * precede users, because a change of a bucket reads the IAM users of its project. Policies precede
- * keys and grants, so that a run that stops has given no access without its `Deny`.
- */
-const stages = ['project', 'bucket', 'user', 'role', 'policy', 'key', 'grant', 'volume'] as const;
-
-export interface Change {
-  readonly action: 'create' | 'change' | 'remove';
-  readonly kind: (typeof stages)[number];
-  readonly name: string;
-  readonly details?: readonly string[];
-  /** The consequences for which it must be confirmed. */
-  readonly asks?: readonly string[];
-  readonly warning?: string | undefined;
-  /** It is made with the removals, after the other changes. */
-  readonly isLate?: boolean;
-  /** It lowers a right, and precedes the policies, which may lose a `Deny`. */
-  readonly isEarly?: boolean;
-  readonly make: (call: Call) => Promise<unknown>;
-}
-
-/** A policy is removed last, because its `Deny` may limit what is removed with it. */
-export function rankOf({ action, kind, isLate, isEarly }: Change): number {
-  if (action === 'remove' && kind === 'policy') return 2 * stages.length;
-  if (isEarly) return stages.indexOf('policy') - 1;
-  return stages.indexOf(kind) + (action === 'remove' || isLate ? stages.length : 0);
-}
+import type { Change } from './order.ts';
 
 export interface Difference<F extends Fields> {
   readonly changed: Values<F>;

@@ -13,6 +13,7 @@ import type {
   BucketPath,
   BucketState,
   LockOption,
+  PublicBlock,
   PublicState,
   RestorePreview,
   RestoreStatus,
@@ -97,7 +98,14 @@ const bucket = { container: text(256), project: optional(name) };
 /** -1 removes the limit. */
 const limit = integer(-1, Number.MAX_SAFE_INTEGER);
 const quota = { quotaBytes: optional(limit), quotaObjects: optional(limit) };
-const access = Type.Enum(['off', 'read', 'list']);
+export const access = Type.Enum(['off', 'read', 'list']);
+export const publicBlocks = [
+  'BlockPublicAcls',
+  'IgnorePublicAcls',
+  'BlockPublicPolicy',
+  'RestrictPublicBuckets',
+] as const satisfies readonly PublicBlock[];
+export const blocks = optional(Type.Array(Type.Enum(publicBlocks), { maxItems: 4 }));
 
 const count = integer(0, Number.MAX_SAFE_INTEGER);
 const prefix = Type.String({ maxLength: 1_024 });
@@ -159,6 +167,10 @@ export const storageCallTable = {
     ...bucket,
     ...quota,
     access: optional(access),
+    /** For a new bucket, in place of `access`. */
+    blocks,
+    /** With `blocks`. */
+    policy: optional(text(100_000)),
     /** With it, an existing bucket is converted. */
     code: optional(erasureCode),
   }).returns<BucketDetails>(),

@@ -1,9 +1,9 @@
 /** What `pileus apply` and `pileus export` need besides the calls of the other commands. */
 import { Type } from 'typebox';
-import type { BucketSettings } from '#proxy';
-import { integer, name, optional, takes, text } from '#wire/operator/call-table';
+import type { BucketSettings, PublicBlock } from '#proxy';
+import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
 import type { UserKey, UserSummary } from './call-results.ts';
-import { type CallPage, cursor } from './storage-call-table.ts';
+import { access, blocks, type CallPage, cursor } from './storage-call-table.ts';
 
 /** By quota, such as `object.bytes`. Null means no limit. */
 type Limits = Readonly<Record<string, number | null>>;
@@ -56,6 +56,8 @@ export const tenantCallTable = {
   'tenant-iam-list': takes({ project: name }).returns<readonly UserSummary[]>(),
   'tenant-bucket-list': takes({ project: name, marker: optional(text(256)) }).returns<{
     readonly buckets: readonly BucketSettings[];
+    /** Those of a new bucket. Release 0.7 reports no blocks. */
+    readonly new_blocks?: readonly PublicBlock[];
     readonly next?: string | undefined;
   }>(),
   /** `isOpened` lets a public policy take effect in a bucket that blocks those. */
@@ -64,6 +66,15 @@ export const tenantCallTable = {
     container: text(256),
     policy,
     isOpened: Type.Boolean(),
+  }).returns<void>(),
+  /** In one write. `acl` replaces the public grants of the bucket's ACLs, and blocks nothing. */
+  'tenant-public-set': takes({
+    project: name,
+    container: text(256),
+    acl: optional(access),
+    block: blocks,
+    unblock: blocks,
+    website: flag,
   }).returns<void>(),
   'tenant-grant-set': takes({
     project: name,

@@ -200,10 +200,13 @@ export const buckets: PageWords['buckets'] = {
   endLinks: 'Alle Links beenden',
   endLinksWhy:
     'Alle Freigabelinks, vorsignierten URLs und Upload-Formulare dieses Buckets werden endgültig ungültig. Neue Links dieses Dashboards funktionieren. Programme müssen neue mit Signature Version 4 oder einem neuen Schlüssel für temporäre URLs signieren.',
-  linksStay: 'Bestehende Links gelten weiter, bis sie ablaufen oder Sie im Tab Zugriff „Alle Links beenden“ wählen.',
-  v2Refused: 'Seit die Links beendet wurden, werden vorsignierte URLs mit Signature Version 2 abgelehnt. boto3 und s3cmd signieren standardmäßig mit dieser Version.',
+  linksStay:
+    'Bestehende Links gelten weiter, bis sie ablaufen oder Sie im Tab Zugriff „Alle Links beenden“ wählen.',
+  v2Refused:
+    'Seit die Links beendet wurden, werden vorsignierte URLs mit Signature Version 2 abgelehnt. boto3 und s3cmd signieren standardmäßig mit dieser Version.',
   allowV2: 'Version 2 erlauben',
-  allowV2Why: 'Version 2 enthält keinen Zeitpunkt der Signatur. Daher gelten auch frühere Links dieser Version wieder, sofern sie nicht abgelaufen sind und ihr Zugriffsschlüssel noch besteht.',
+  allowV2Why:
+    'Version 2 enthält keinen Zeitpunkt der Signatur. Daher gelten auch frühere Links dieser Version wieder, sofern sie nicht abgelaufen sind und ihr Zugriffsschlüssel noch besteht.',
   linksEnded: 'Alle Links zu diesem Bucket sind beendet.',
   siteLimited: 'Besucher erhalten nur öffentliche Seiten, also womöglich auch index.html nicht.',
   openSite: 'Ganze Site öffnen',

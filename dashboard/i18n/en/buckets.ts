@@ -196,10 +196,13 @@ export const buckets = {
   endLinks: 'End all links',
   endLinksWhy:
     'All share links, presigned URLs and upload forms of this bucket stop working, and cannot be restored. New links of this dashboard work. Programs must sign new ones with Signature Version 4, or with a new key for temporary URLs.',
-  linksStay: 'Existing links keep working until they expire, or until you choose End all links on the Access tab.',
-  v2Refused: 'Since the links were ended, presigned URLs of Signature Version 2 are refused. boto3 and s3cmd sign with that version by default.',
+  linksStay:
+    'Existing links keep working until they expire, or until you choose End all links on the Access tab.',
+  v2Refused:
+    'Since the links were ended, presigned URLs of Signature Version 2 are refused. boto3 and s3cmd sign with that version by default.',
   allowV2: 'Allow Version 2',
-  allowV2Why: 'Version 2 has no time of signing, so former links of that version work again too, unless they have expired or their access key is deleted.',
+  allowV2Why:
+    'Version 2 has no time of signing, so former links of that version work again too, unless they have expired or their access key is deleted.',
   linksEnded: 'All links to this bucket have ended.',
   siteLimited: 'Visitors are refused every page that is not public, which may include index.html.',
   openSite: 'Open the whole site',

@@ -20,7 +20,13 @@ import { accountAclField, readAclField, writeAclField } from '../entries.ts';
 import { shownFields } from '../names/bind-names.ts';
 import { isProjectDisabled } from '../project-state.ts';
 import { describeCaller, describeDecision } from './describe.ts';
-import { type AccessRow, abilitiesOf, isOnObjects, listAccess, principalFor } from './list-access.ts';
+import {
+  type AccessRow,
+  abilitiesOf,
+  isOnObjects,
+  listAccess,
+  principalFor,
+} from './list-access.ts';
 import { aclSubjects, generalSubjects, roleSubjects, type Subject, subjectOf } from './subjects.ts';
 
 export interface AccessParts {

@@ -98,9 +98,11 @@ test('a grant is not revoked by a name that two of its users have', async () => 
     },
     containers: { open: async (account: string) => ({ account }) },
     iamUsers: { list: async () => [] },
+    access: { abilities: async () => [] },
   };
+  const projectIdsOf = async () => [];
   const find = async (_: string, id: string) => ({ id, name: 'alice' });
-  const parts = { identity: { operator: { ...operator, find } }, objects, admin: {} };
+  const parts = { identity: { operator: { ...operator, find, projectIdsOf } }, objects, admin: {} };
   const calls = bucketCalls(partial(parts), () => []);
   const revoke = (user: string) =>
     calls['bucket-revoke']({ project: 'a', container: 'b', user }, () => {});

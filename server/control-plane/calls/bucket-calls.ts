@@ -17,7 +17,7 @@ export interface BucketCallParts {
   readonly admin: { readonly project: string };
   readonly objects: Pick<
     ObjectStore,
-    'access' | 'authorize' | 'buckets' | 'containers' | 'iamUsers' | 'restores'
+    'access' | 'authorize' | 'buckets' | 'containers' | 'iamUsers' | 'restores' | 'settings'
   >;
   /** The projects and the buckets that one call reads. */
   readonly pageMax?: number;
@@ -72,7 +72,7 @@ export function bucketCalls(
       return { ...(await show(bucket)), compression: await buckets.saving(bucket) };
     },
     'bucket-create': async (args) => {
-      const { container, project, access, code, ...limits } = args;
+      const { container, project, access, code, blocks, policy, ...limits } = args;
       // A Swift container may have a name that S3 refuses.
       const present = code && (await findIfPresent(parts, args));
       if (code !== undefined && present !== undefined) {
@@ -87,7 +87,8 @@ export function bucketCalls(
       await refuseTaken(parts, container);
       const owner = await operator.ensureProject(referenceOf(project ?? parts.admin.project));
       const bucket = { account: accountOf(owner.id), container, owner };
-      await buckets.create(bucket, quotaOf(limits), access ?? 'off', code);
+      const fields = blocks && (await parts.objects.settings.newFields(bucket, policy, blocks));
+      await buckets.create(bucket, quotaOf(limits), fields ?? access ?? 'off', code);
       return await show(bucket);
     },
     'bucket-delete': async (args) => {

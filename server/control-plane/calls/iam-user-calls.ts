@@ -109,7 +109,9 @@ async function create(
   const id = await iamUsers.create(path, container, readOnly === true ? 'read' : 'write');
   const { access_key, secret_key } = await iamUsers.createKey(path, {});
   const ofProject = { project: owner.name, project_id: owner.id, role: 'iam' };
-  const [can = []] = await parts.objects.access.abilities({ account, container }, [{ ...path, id }]);
+  const [can = []] = await parts.objects.access.abilities({ account, container }, [
+    { ...path, id },
+  ]);
   return { id, name, ...ofProject, can, s3: { access_key, secret_key } };
 }
 

@@ -53,6 +53,8 @@ export function tenantCalls(parts: Parts): TenantCalls {
       await objects.settings.list(await accountIn(project), marker),
     'tenant-policy-set': async (args) =>
       await objects.settings.setPolicy(await findBucket(parts, args), args.policy, args.isOpened),
+    'tenant-public-set': async (args) =>
+      await objects.settings.setPublic(await findBucket(parts, args), args),
     'tenant-grant-set': async ({ user, right, ...named }) => {
       const found = await operator.find('user', user);
       const bucket = await findBucket(parts, named);

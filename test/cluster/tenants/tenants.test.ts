@@ -4,6 +4,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
@@ -187,9 +188,9 @@ test("--prune removes keys and grants of the file's projects, and nothing else",
   );
   expect(await titles(bare, true)).toEqual([
     'remove role of owner in shop',
+    'remove grant of bucket goods to shop:app',
     'remove key owner-key of owner!',
     'remove key app-key of shop:app!',
-    'remove grant of bucket goods to shop:app',
   ]);
   await apply(bare, true);
   expect(await status('app-key', secrets.TWO, 'GET /goods')).toBe(403);
@@ -329,11 +330,10 @@ test('a Deny is in force before the access that it limits is given', async () =>
   const policy = onBucket('guarded', 'Effect: Deny, Principal: "*"');
   const text = `projects: {shop: {iamUsers: {app: {keys: {late-key: {}}}}, buckets: {guarded: {website: on, grants: {web: read}, ${policy}}}}}`;
   expect(await titles(text)).toEqual([
-    'create bucket guarded',
+    'create bucket guarded!',
     'create policy of bucket guarded',
-    'create key late-key of shop:app',
     'create grant of bucket guarded to web',
-    'change bucket guarded!',
+    'create key late-key of shop:app',
   ]);
   await apply(text);
 });
@@ -364,10 +364,11 @@ test('a policy or a key is removed after its successor is stored', async () => {
   ]);
   const keyed = (key: string) => `users: {keyed: {roles: {shop: member}, keys: {${key}: {}}}}`;
   await apply(keyed('former-key'));
-  expect(await titles(keyed('later-key'), true)).toEqual([
-    'create key later-key of keyed',
-    'remove key former-key of keyed!',
-  ]);
+  // The cloud refuses the successor, which the plan cannot know.
+  await expect(apply(keyed(first.info.s3.access_key), true)).rejects.toThrow(
+    withCode('key-exists'),
+  );
+  expect(await titles(keyed('former-key'), true)).toEqual([]);
 });
 
 test('a user that is created again gets what the policy gives its name, in one run', async () => {
@@ -407,22 +408,43 @@ test('public: off blocks public policies also in a bucket that is closed already
   const headers = { 'x-amz-object-ownership': 'BucketOwnerEnforced' };
   await s3.send({ method: 'PUT', path: '/closed', headers }).finally(() => s3.close());
   expect(await titles('projects: {shop: {buckets: {closed: {public: off}}}}')).toEqual([
-    'change bucket closed!',
+    'change bucket closed',
   ]);
 });
 
 test('an export opens no private website, and names a disabled project', async () => {
   await apply('projects: {shop: {buckets: {closed: {website: on, public: off}}}}');
   await asOwner('POST', '/closed', { 'x-container-meta-temp-url-key': 'a key' });
-  await (await keystone()).create('project', { name: 'paused', enabled: false });
+  await apply('projects: {paused: {buckets: {was-open: {public: read}}}}');
+  const session = await Session.open(await credentialsIn(loginTo(first)));
+  const id = await (await keystone()).idOf('projects', 'paused');
+  const login = await fetch(first.info.endpoints.swift_auth_v1, {
+    headers: { 'x-auth-user': 'admin:admin', 'x-auth-key': first.info.admin.password },
+  });
+  const token = String(login.headers.get('x-auth-token'));
+  await fetch(`${session.credentials.identityUrl}/projects/${id}`, {
+    method: 'PATCH',
+    headers: { 'x-auth-token': token, 'content-type': 'application/json' },
+    body: JSON.stringify({ project: { enabled: false } }),
+  });
   const { text, undescribed } = await exportCloud(local(first).call);
-  expect(text).toContain(' closed: {}');
-  expect(undescribed).toEqual(
-    expect.arrayContaining([
-      'bucket closed: Block Public Access',
-      'project paused: it is disabled',
-    ]),
-  );
+  expect(parse(text).projects).toMatchObject({
+    shop: { buckets: { closed: { website: true, public: 'off' } } },
+  });
+  expect(text).toContain(' was-open: {}');
+  expect(undescribed).toContainEqual(expect.stringContaining('project paused: it is disabled'));
+});
+
+test('apply ends no link, in a new private bucket or in one that it closes', async () => {
+  const both = (one: string) =>
+    `projects: {shop: {buckets: {born: {public: off}, shut: {${one}}}}}`;
+  await apply(both('website: on'));
+  await apply(both('website: off, public: off'));
+  for (const container of ['born', 'shut'])
+    expect(await call(dataFolder(first.data), 'bucket-show', { container })).toMatchObject({
+      public: 'off',
+      refuses_v2_links: false,
+    });
 });
 
 test("a project whose name begins as an account's gets its own buckets", async () => {

@@ -38,7 +38,7 @@ export const noPolicy = {
 /** Returns the system fields that store the policy. */
 export async function checkBucketPolicy(
   { directory, nameSources }: Pick<S3Services, 'directory' | 'nameSources'>,
-  { name, account, system }: Container,
+  { name, account, system }: Pick<Container, 'name' | 'account' | 'system'>,
   text: string,
 ) {
   const statements = parsePolicy(text, { bucket: name, isNew: true });
