@@ -1,9 +1,10 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
+import { Failure } from '#common/failure';
 import { withCode } from '#common/testing/failures';
-import { readNewPassphrase, readPassphrases, readPassword } from './password-input.ts';
+import { readNewPassphrase, readPassword, withPassphrases } from './password-input.ts';
 
-function typed(text: string, isTTY: boolean) {
+function typed(text: string | Buffer, isTTY: boolean) {
   const input = Object.assign(new PassThrough(), { isTTY, setRawMode: () => undefined });
   const questions = new PassThrough();
   // A terminal's input stays open.
@@ -43,7 +44,24 @@ test.each([
   ['a\r\nb  \n', 'a\r\nb  \n\n'],
   ['a b', 'a b \r\n\r\n'],
 ])('a backup with the passphrase %j opens with %j', async (stored, given) => {
-  expect(await readPassphrases(...piped(given))).toContain(stored);
+  expect(await withPassphrases(async (all) => all, ...piped(given))).toContain(stored);
+});
+
+test('a passphrase that is not UTF-8 opens what it encrypted, and is otherwise refused for that', async () => {
+  const latin = Buffer.from('grün\r', 'latin1');
+  const opening = (stored: string) => async (readings: string[]) => {
+    if (!readings.includes(stored)) throw new Failure('denied', 'wrong-passphrase', 'Wrong');
+  };
+  await withPassphrases(opening('gr\ufffdn'), ...piped(latin));
+  await expect(withPassphrases(opening('grün'), ...piped(latin))).rejects.toThrow(
+    withCode('wrong-passphrase', 'not UTF-8'),
+  );
+  await expect(withPassphrases(opening('grün'), ...piped('blau'))).rejects.toThrow(
+    withCode('wrong-passphrase', 'Wrong'),
+  );
+  await expect(typed(Buffer.concat([latin, latin]), true).answer).rejects.toThrow(
+    withCode('bad-password', 'not UTF-8'),
+  );
 });
 
 test('shows the prompts on a terminal without echoing the input', async () => {

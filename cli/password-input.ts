@@ -2,10 +2,17 @@
 
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
-import { readSmallFile } from '#common/documents/operator-file';
+import { readSmallFile, readSmallInput } from '#common/documents/operator-file';
 import { Failure, isFailure } from '#common/failure';
-import { newPassphrase, newPassword, passphraseReadings, unlessEmpty } from '#common/input/secrets';
+import {
+  isUndecoded,
+  newPassphrase,
+  newPassword,
+  notUtf8,
+  passphraseReadings,
+  unlessEmpty,
+  unlessUndecoded,
+} from '#common/input/secrets';
 import { decodeText } from '#common/text';
 
 export interface PasswordInputOptions {
@@ -29,12 +36,26 @@ export const readNewPassphrase = async (input: Input, questions: Questions): Pro
 export const askPassword = async (input: Input, questions: Questions): Promise<string> =>
   unlessEmpty(await prompt(input, questions, { label: 'Password', twice: false }), 'password');
 
-/** The readings of an existing passphrase: today's, and those of earlier releases. */
-export async function readPassphrases(input: Input, questions: Questions): Promise<string[]> {
+/**
+ * `open` gets the readings of an existing passphrase: today's, and those of earlier releases. They
+ * accepted one that is not UTF-8, so that becomes a refusal only if it opens nothing.
+ */
+export async function withPassphrases<T>(
+  open: (readings: string[]) => Promise<T>,
+  input: Input = process.stdin,
+  questions: Questions = process.stderr,
+): Promise<T> {
   const texts = input.isTTY
     ? [await prompt(input, questions, { label: 'Passphrase', twice: false })]
-    : decodings(await buffer(input)).map((text) => text.replace(/\r?\n$/, ''));
-  return passphraseReadings(...texts.map((text) => unlessEmpty(text, 'passphrase')));
+    : decodings(await readSmallInput(input, 'The passphrase')).map((text) =>
+        text.replace(/\r?\n$/, ''),
+      );
+  const readings = passphraseReadings(...texts.map((text) => unlessEmpty(text, 'passphrase')));
+  return await open(readings).catch((cause: unknown) => {
+    if (!isFailure(cause) || cause.code !== 'wrong-passphrase' || !texts.every(isUndecoded))
+      throw cause;
+    throw new Failure(cause.kind, cause.code, notUtf8('passphrase'), { cause });
+  });
 }
 
 /** For a volume's backup. The cloud tries the other readings of an existing passphrase. */
@@ -50,8 +71,8 @@ const readNew = async (
   { what, twice }: { readonly what: string; readonly twice: boolean },
 ): Promise<string> =>
   input.isTTY
-    ? await prompt(input, questions, { label: `New ${what}`, twice })
-    : decodeText(await buffer(input), `The ${what}`);
+    ? unlessUndecoded(await prompt(input, questions, { label: `New ${what}`, twice }), what)
+    : decodeText(await readSmallInput(input, `The ${what}`), `The ${what}`);
 
 /** Early releases assumed UTF-8, and so accepted any bytes. */
 function decodings(bytes: Buffer): string[] {

@@ -1,13 +1,20 @@
 /** Parses, formats and adds sizes and durations. */
 
-/** Parses `256MiB`, `1Gi`, `1G` or `512`. K, KB and KiB all mean 1,024. Undefined if invalid. */
+/**
+ * Parses `256MiB`, `1.2Gi`, `1G` or `512`, rounded to whole bytes. K, KB and KiB all mean 1,024.
+ * Undefined if invalid.
+ */
 export function parseBytes(text: string): number | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*(?:([KMGTP])i?)?B?$/i.exec(text.trim());
   if (match === null) return undefined;
-  const power = 'KMGTP'.indexOf((match[2] ?? '').toUpperCase()) + 1;
-  const bytes = Number(match[1]) * 1024 ** (match[2] === undefined ? 0 : power);
+  const [, count, unit] = match;
+  const power = unit === undefined ? 0 : 'KMGTP'.indexOf(unit.toUpperCase()) + 1;
+  const bytes = power === 0 ? Number(count) : rounded(Number(count) * 1024 ** power);
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
+
+/** Zero often means no limit, so nothing else is rounded to it. */
+export const rounded = (amount: number): number => Math.round(amount) || Math.ceil(amount);
 
 /** In the largest unit that needs no fraction: `256MiB`. */
 export function formatExactBytes(bytes: number): string {
@@ -24,12 +31,26 @@ const durations: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Parses `250ms`, `90s`, `5 min`, `1h30m`, `1.5h` or `2d` into milliseconds, or is undefined. */
+/** Each spelling of a unit. `M` and `mo` could mean months, which have no fixed length. */
+const spellings = new Map(
+  (
+    [
+      ['ms', 1],
+      ['s sec secs second seconds', 1_000],
+      ['m min mins minute minutes', 60_000],
+      ['h hour hours', 3_600_000],
+      ['d day days', 86_400_000],
+      ['w week weeks', 604_800_000],
+    ] as const
+  ).flatMap(([words, ms]) => words.split(' ').map((word) => [word, ms] as const)),
+);
+
+/** Parses `250ms`, `90s`, `5 min`, `1h30m`, `1.5h` or `2 days` into milliseconds, if it can. */
 export function parseDuration(text: string): number | undefined {
-  const parts = [...text.matchAll(/\s*(\d+(?:\.\d+)?)\s*(ms|s|min|m|h|d)\s*/gy)];
+  const parts = [...text.matchAll(/\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*/gy)];
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) return undefined;
-  const lengthOf = (unit = '') => durations[unit === 'm' ? 'min' : unit] ?? 1;
-  const ms = sumOf(parts.map(([, count, unit]) => Number(count) * lengthOf(unit)));
+  const lengths = parts.map(([, count, unit = '']) => Number(count) * Number(spellings.get(unit)));
+  const ms = rounded(sumOf(lengths));
   return Number.isSafeInteger(ms) ? ms : undefined;
 }
 

@@ -3,6 +3,7 @@ import { parseBytes, parseDuration } from './amounts.ts';
 import { Failure } from './failure.ts';
 import { badInput, isBadInput } from './input/bad-input.ts';
 import { type Range, refuseGroupedDigits } from './input/numbers.ts';
+import { parseRate, parseSize, parseSpan } from './input/quantities.ts';
 import { lenient, oneOf, type Parser } from './setting-parsers.ts';
 
 interface SettingBase {
@@ -189,7 +190,17 @@ export function amountOf(name: string): 'bytes' | 'duration' | 'number' {
   return /Ms(Max|Min)?$/.test(name) ? 'duration' : 'number';
 }
 
-const parsers = { bytes: parseBytes, duration: parseDuration, number: () => undefined };
+/** Release 0.7 started with whatever `parseBytes` or `parseDuration` reads, so that is a doubt. */
+function amountIn(name: string, text: string, doubt: Doubt): number | undefined {
+  const amount = amountOf(name);
+  if (amount === 'number') return undefined;
+  const ofBytes = name.endsWith('PerSecond') ? parseRate : parseSize;
+  const parse = amount === 'bytes' ? ofBytes : parseSpan;
+  const former = amount === 'bytes' ? parseBytes(text) : parseDuration(text);
+  if (former !== undefined) return lenient(parse)(text, doubt) ?? former;
+  // The caller's refusal has the range and the units.
+  return /[,/]|bit|ps$/i.test(text) ? parse(text) : undefined;
+}
 
 const units = {
   bytes: ', or a size such as 512KiB, 64MiB or 1GiB',
@@ -222,8 +233,7 @@ function parseValue(name: string, setting: Setting, given: unknown, doubt: Doubt
 function writtenOf(name: string, setting: Setting, given: unknown, doubt: Doubt): Written {
   switch (setting.type) {
     case 'integer': {
-      if (typeof given === 'string') lenient(refuseGroupedDigits)(given, doubt);
-      const value = typeof given === 'string' ? parsers[amountOf(name)](given) : given;
+      const value = typeof given === 'string' ? amountIn(name, given, doubt) : given;
       if (isInRange(setting, value) && Number.isSafeInteger(value)) return value;
       throw badInput(
         `expected a whole number from ${setting.min} to ${setting.max}${units[amountOf(name)]}`,

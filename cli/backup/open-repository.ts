@@ -14,7 +14,7 @@ import { Repository } from '#replicator/backup/repository/repository';
 import type { Access } from '#replicator/backup/schemas';
 import { targetOpener } from '#server/interfaces/backup-target';
 import { isConfirmed } from '../confirm.ts';
-import { readNewPassphrase, readPassphrases } from '../password-input.ts';
+import { readNewPassphrase, withPassphrases } from '../password-input.ts';
 import { endpointFrom } from './aws-environment.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { refuseDeleted, traitNotes } from './protected-target.ts';
@@ -55,7 +55,7 @@ export async function unlockPlace(address: string, asOfMs?: number): Promise<Acc
   const { store } = place;
   const isWhole = (await hasRepository(store)) && (await store.list('backups/')).length > 0;
   if (!isWhole && asOfMs === undefined) await refuseDeleted(store, address);
-  const access = await unlock(place, await readPassphrases(process.stdin, process.stderr));
+  const access = await withPassphrases((readings) => unlock(place, readings));
   // The cloud keeps keys and marks by this ID, and the past state is not the present one.
   return asOfMs === undefined ? access : { ...access, id: `${access.id}-${asOfMs}` };
 }
@@ -84,7 +84,7 @@ export async function prepareTarget(
     const access = await createRepository(place, { passphrase, cloudId, random: systemRandom });
     return { access, notes };
   }
-  const access = await unlock(place, await readPassphrases(process.stdin, process.stderr));
+  const access = await withPassphrases((readings) => unlock(place, readings));
   if (access.cloudId === cloudId) return { access, notes: await probe() };
   const message = `${address} holds the backups of another cloud, which this one would prune. Choose an unused prefix`;
   throw new Failure('conflict', 'another-cloud', message);

@@ -15,7 +15,7 @@ import { call } from '#server/operator/client';
 import { findPlane, waitsForDisk } from '#server/process/pid-files';
 import { summaries } from '../summaries.ts';
 import { waitWithin } from '../wait.ts';
-import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';
+import { type DataOptions, dataOption, folderOf, print, secondsArgument } from './options.ts';
 
 const waitMsMax = 60_000;
 
@@ -31,9 +31,9 @@ export function downCommand(): Command {
     .addOption(dataOption())
     .option('--all', "also shut down this machine's servers and stop Open vSwitch and OVN")
     .option(
-      '--timeout <seconds>',
-      'with --all: how long servers may take to shut down before they are powered off (default 60)',
-      integerArgument(0, 3600),
+      '--timeout <duration>',
+      'with --all: how long servers may take to shut down before they are powered off (default 60s)',
+      secondsArgument(0, 3600),
     )
     .action(async (options: DownOptions) => {
       const folder = folderOf(options);

@@ -2,9 +2,9 @@
 
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { parseBytes, parseDuration } from '#common/amounts';
 import { badInput, isBadInput } from '#common/input/bad-input';
-import { parseInteger, parseNumber, refuseGroupedDigits } from '#common/input/numbers';
+import { parseInteger, parseNumber } from '#common/input/numbers';
+import { parseRate, parseSize, parseSpan, parseSpanIn } from '#common/input/quantities';
 import { parseTime } from '#common/input/times';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import { printableText } from './printable.ts';
@@ -49,17 +49,6 @@ export function folderOf(options: DataOptions): DataFolder {
   return dataFolder(options.data);
 }
 
-/** A smaller number without a unit is refused: `--size 10` means GiB in other tools. */
-const bareBytesMin = 1024 ** 2;
-
-/** Commander parser of a disk's size, such as `256MiB`. */
-export function sizeArgument(text: string): number {
-  const bytes = bytesArgument(text);
-  if (/^[\d.]+$/.test(text.trim()) && bytes < bareBytesMin)
-    throw new InvalidArgumentError(`The size ${text} has no unit. Add one, as in ${text}GiB.`);
-  return bytes;
-}
-
 /** Makes a parser of `common/input/` a parser for Commander, which names the option. */
 export const argumentOf =
   <T>(parse: (text: string) => T) =>
@@ -71,20 +60,34 @@ export const argumentOf =
     }
   };
 
-export const bytesArgument = argumentOf((text) => {
-  refuseGroupedDigits(text);
-  const bytes = parseBytes(text);
-  if (bytes === undefined || bytes <= 0) throw badInput('expected a size such as 256MiB or 10G');
-  return bytes;
-});
+/** A smaller number without a unit is refused: `--size 10` means GiB in other tools. */
+const bareBytesMin = 1024 ** 2;
+
+const amountArgument = (parse: (text: string) => number, noun: string, unit?: string) =>
+  argumentOf((text) => {
+    const bytes = parse(text);
+    if (bytes === 0) throw badInput(`expected a ${noun} above 0`);
+    if (unit !== undefined && /^[\d.]+(\/s)?$/.test(text.trim()) && bytes < bareBytesMin)
+      throw badInput(`The ${noun} ${text} has no unit. Add one, as in ${bytes}${unit}`);
+    return bytes;
+  });
+
+/** Commander parser of a disk's size, such as `256MiB`. */
+export const sizeArgument = amountArgument(parseSize, 'size', 'GiB');
+
+/** In bytes a second. */
+export const rateArgument = amountArgument(parseRate, 'rate');
+
+/** As `rateArgument`, but 0 is valid, and a small number needs a unit. */
+export const rateLimitArgument = (text: string): number =>
+  text === '0' ? 0 : amountArgument(parseRate, 'rate', 'MiB/s')(text);
 
 /** In milliseconds. */
-export const durationArgument = argumentOf((text) => {
-  refuseGroupedDigits(text);
-  const ms = parseDuration(text);
-  if (ms === undefined) throw badInput('expected a duration such as 90s, 10min, 2h or 8d');
-  return ms;
-});
+export const durationArgument = argumentOf(parseSpan);
+
+/** A duration, or a number of seconds. */
+export const secondsArgument = (min: number, max: number) =>
+  argumentOf((text) => parseSpanIn('seconds', text, { min, max }));
 
 export const integerArgument = (min: number, max: number) =>
   argumentOf((text) => parseInteger(text, { min, max }));

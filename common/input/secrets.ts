@@ -39,6 +39,17 @@ export function passphraseReadings(...given: readonly string[]): string[] {
   return [...new Set([words, ...given, ...padded])];
 }
 
+/** Node.js decodes arguments, variables and a terminal's input as UTF-8, and marks what is not. */
+export const isUndecoded = (text: string): boolean => text.includes('\ufffd');
+
+export const notUtf8 = (what: string): string =>
+  `The ${what} is not UTF-8; it may be Windows-1252 or Latin-1. Set the terminal or the program that supplies it to UTF-8`;
+
+export function unlessUndecoded(secret: string, what: string): string {
+  if (isUndecoded(secret)) throw new Failure('invalid', 'bad-password', notUtf8(what));
+  return secret;
+}
+
 export function unlessEmpty(secret: string, what: string): string {
   if (secret !== '') return secret;
   throw new Failure('invalid', 'no-password', `The ${what} is empty. Give at least one character`);

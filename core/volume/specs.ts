@@ -1,4 +1,6 @@
 /** Translates a volume type's extra specs and QoS specs for the engine. */
+import { isBadInput } from '#common/input/bad-input';
+import { parseSpanIn } from '#common/input/quantities';
 import type { EngineQos, EngineTypeSettings } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
@@ -47,14 +49,16 @@ const disksSpec = 'pileus:disks';
 /** The region that a replicated type's volumes are mirrored to; by default the first other one. */
 export const regionSpec = 'pileus:replication_region';
 
-const unitS: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3_600, d: 86_400 };
 const retentionSMax = 366 * 86_400;
 
 /** In seconds. Undefined for an invalid duration. */
 export function retentionOf(text: string): number | undefined {
-  const [, count = '', unit = ''] = /^(\d{1,9})([smhd]?)$/.exec(text.trim()) ?? [];
-  const seconds = count === '' ? Number.NaN : Number(count) * (unitS[unit] ?? Number.NaN);
-  return seconds <= retentionSMax ? seconds : undefined;
+  try {
+    return parseSpanIn('seconds', text, { min: 0, max: retentionSMax });
+  } catch (error) {
+    if (!isBadInput(error)) throw error;
+    return undefined;
+  }
 }
 
 export function isDurability(text: string): text is 'local' | 'replicated' {

@@ -1,6 +1,8 @@
 /** The parameters of a StorageClass, and the size of a claim. */
-import { parseBytes } from '#common/amounts';
+
 import { Failure } from '#common/failure';
+import { parseRate } from '#common/input/quantities';
+import { lenient } from '#common/setting-parsers';
 import { gib } from '#common/volume-client/volume-api';
 import { badRequest, type CapacityRange, type Pairs } from '../protocol/requests.ts';
 
@@ -47,9 +49,15 @@ export function parseParameters(parameters: Pairs): ClassParameters {
 }
 
 function limitOf(name: string, text: string, example: string): string {
-  const limit = name === 'iops' ? /^\d+$/.test(text) && Number(text) : parseBytes(text);
+  let cause = `Give a limit such as "${example}"`;
+  const limit =
+    name === 'iops'
+      ? /^\d+$/.test(text) && Number(text)
+      : lenient(parseRate)(text, (why) => {
+          cause = `Correct it: ${why}`;
+        });
   if (limit && limit < 1e15) return String(limit);
-  throw badRequest(`The parameter ${name} is '${text}'. Give a limit such as "${example}"`);
+  throw badRequest(`The parameter ${name} is '${text}'. ${cause}`);
 }
 
 export const fits = (sizeGib: number, range: CapacityRange | null): boolean =>

@@ -205,6 +205,16 @@ test('a printed right is what the user can do, whatever was asked for', async ()
   );
 });
 
+test('a rule that only moves objects is not shown as an expiry', async () => {
+  await bucket('create moving');
+  const move = '<Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition>';
+  const body = `<LifecycleConfiguration><Rule><Filter/><Status>Enabled</Status>${move}</Rule></LifecycleConfiguration>`;
+  const owner = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  await owner.send({ method: 'PUT', path: '/moving?lifecycle', body });
+  const { stdout } = await bucket('set moving --expire-days 1w');
+  expect(stdout).toMatch(/^expiry +objects after 7 days, [^,]*\ntransitions +1 rule of/m);
+});
+
 test('only those who control a bucket restore it through the API', async () => {
   const { api } = cloud.info.endpoints;
   const statusFor = async (role: string, project: string) => {

@@ -473,6 +473,7 @@ test("the quota form sets a project's and a bucket's rate limits", async () => {
   await person.field('Bandwidth per second').fill('1.5');
   await person.field('Rate limits of').selectOption('paced');
   await person.submit({ 'Bandwidth per second': '0' }, 'Enter at least 1 B');
+  await person.submit({ 'Bandwidth per second': '100Mb' }, 'can mean bits');
   await person.submit({ 'Requests per second': '5', 'Bandwidth per second': '' });
   expect(JSON.parse(await cloud.pileus(['quota', 'show', 'paced', '--json'])).rates).toEqual({
     requests_per_second: 70,

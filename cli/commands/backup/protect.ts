@@ -9,7 +9,6 @@ import { readNewPassphrase } from '../../password-input.ts';
 import { pollController } from '../../poll-controller.ts';
 import { step } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
-import { rateArgument } from '../buckets/import.ts';
 import {
   argumentOf,
   cloudCommand,
@@ -17,6 +16,7 @@ import {
   folderOf,
   type OutputOptions,
   print,
+  rateLimitArgument,
   repeated,
 } from '../options.ts';
 import { printableLine } from '../printable.ts';
@@ -60,7 +60,7 @@ const startArgument = argumentOf((text): number | 'any' => {
 
 /** Below it, one file would wait for minutes. A bare number is most likely meant as Mbit/s. */
 const bandwidthArgument = argumentOf((text) => {
-  const rate = rateArgument(text);
+  const rate = rateLimitArgument(text);
   if (rate > 0 && rate < 65_536) throw badInput('expected at least 64KiB, in bytes per second');
   return rate;
 });

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import { Failure } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
-import { readPassphrases } from '../../password-input.ts';
+import { withPassphrases } from '../../password-input.ts';
 import { dataOption, folderOf, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { summaryText } from './backup-text.ts';
@@ -96,6 +96,7 @@ async function fromArchive(folder: DataFolder, place: string, options: RestoreOp
     import('../../backup/restore-folder.ts'),
   ]);
   const from = await openBackupLocation(place);
-  const passphrases = await readPassphrases(process.stdin, process.stderr);
-  return await restoreFolder(folder, decrypt(from.read(), ...passphrases), options);
+  return await withPassphrases((readings) =>
+    restoreFolder(folder, decrypt(from.read(), ...readings), options),
+  );
 }

@@ -1,6 +1,7 @@
 /** The options that `pileus bucket create` and `pileus bucket set` share. */
 import { type Command, Option } from 'commander';
 import { badInput } from '#common/input/bad-input';
+import { parseSpanIn } from '#common/input/quantities';
 import { parseOrigin } from '#common/input/urls';
 import type { LockOption } from '#proxy';
 import { argumentOf, integerArgument } from '../options.ts';
@@ -16,7 +17,9 @@ export interface BucketOptions {
   readonly objectLock?: LockOption;
 }
 
-const daysArgument = (text: string) => (text === 'none' ? 0 : integerArgument(1, 36_500)(text));
+const daysArgument = argumentOf((text) =>
+  text === 'none' ? 0 : parseSpanIn('days', text, { min: 1, max: 36_500 }),
+);
 
 const originsArgument = argumentOf((text) =>
   text === 'none' ? [] : text.split(',').map(parseOrigin),

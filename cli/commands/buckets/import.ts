@@ -9,7 +9,7 @@ import { giveSecretFiles } from '../../drop-root.ts';
 import { runnable } from '../../hints.ts';
 import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
-import { cloudCommand, folderOf, groupCommand, print, sizeArgument } from '../options.ts';
+import { cloudCommand, folderOf, groupCommand, print, rateLimitArgument } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { accountOf, type BucketInput, byName, pathOf, withInput } from './naming.ts';
 
@@ -30,8 +30,6 @@ type ReportOptions = Omit<Options, 'bucket'>;
 const pollMs = 1_000;
 const rateAbout = 'bytes per second of the background copy, such as 50MiB; 0 for no limit';
 
-export const rateArgument = (text: string) =>
-  text === '0' ? 0 : sizeArgument(text.replace(/\/s$/, ''));
 const waitOption = () =>
   new Option('--wait', 'show progress until the import ends; exit 1 unless it completes');
 
@@ -46,7 +44,7 @@ export function importCommand(): Command {
       'a source in import-sources.yaml, and its bucket if the name differs',
       sourceArgument,
     )
-    .option('--bandwidth <size>', rateAbout, rateArgument)
+    .option('--bandwidth <size>', rateAbout, rateLimitArgument)
     .option('--follow', "keep picking up the source's changes until `finish`")
     .option('--again', 'import into a bucket whose earlier import has ended')
     .addOption(waitOption())
@@ -56,7 +54,7 @@ export function importCommand(): Command {
       .addOption(waitOption())
       .action(withInput(showImports)),
     ofBucket('limit', "change an import's bandwidth limit")
-      .argument('<size>', rateAbout, rateArgument)
+      .argument('<size>', rateAbout, rateLimitArgument)
       .action(
         withInput((options: Options & { size: number }) =>
           change(options, (one) =>

@@ -1,12 +1,15 @@
 /** The limits of quotas, as arguments and as text. */
 import { renderBytes } from '#common/amounts';
-import { integerArgument, sizeArgument } from '../options.ts';
+import { integerArgument, rateLimitArgument, sizeArgument } from '../options.ts';
 
 const noLimit = -1;
 const isNone = (text: string): boolean => ['none', 'unlimited', '-1'].includes(text);
 
 export const bytesLimit = (text: string): number =>
   isNone(text) ? noLimit : text === '0' ? 0 : sizeArgument(text);
+
+export const rateLimit = (text: string): number =>
+  isNone(text) ? noLimit : rateLimitArgument(text);
 
 export const countLimit = (text: string): number =>
   isNone(text) ? noLimit : integerArgument(0, 1e15)(text);

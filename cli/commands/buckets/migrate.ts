@@ -9,8 +9,14 @@ import { MigrationWait, scannerWaitMinutes } from '../../minio/migration-wait.ts
 import { renderMigration } from '../../minio/render-migration.ts';
 import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
-import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
-import { rateArgument } from './import.ts';
+import {
+  cloudCommand,
+  folderOf,
+  groupCommand,
+  type OutputOptions,
+  print,
+  rateLimitArgument,
+} from '../options.ts';
 
 interface Options extends OutputOptions {
   readonly wait?: boolean;
@@ -39,7 +45,11 @@ export function migrateCommand(): Command {
     );
   const start = cloudCommand('start', 'start a migration into the admin project (default)')
     .argument('<source>', "MinIO's URL, or the data folder of a MinIO that is stopped")
-    .option('--bandwidth <size>', 'bytes per second for each bucket; 0 for no limit', rateArgument)
+    .option(
+      '--bandwidth <size>',
+      'bytes per second for each bucket; 0 for no limit',
+      rateLimitArgument,
+    )
     .option('--follow', "keep picking up MinIO's changes until `finish`")
     .option('--ca-file <file>', "a certificate to trust for MinIO's URL")
     .addOption(waitOption())

@@ -5,7 +5,7 @@ import { call } from '#server/operator/client';
 import { summaries } from '../../summaries.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderTable } from '../table.ts';
-import { bytesLimit, countLimit, renderLimit, renderUsage } from './limits.ts';
+import { bytesLimit, countLimit, rateLimit, renderLimit, renderUsage } from './limits.ts';
 
 /** Null returns to the default. */
 type Limits = Readonly<Record<string, number | null>>;
@@ -64,7 +64,7 @@ function setCommand(): Command {
     .option(
       '--bandwidth <size>',
       'bytes a second, uploads and downloads together',
-      orDefault(byteRate),
+      orDefault(rateLimit),
     )
     .option('--bucket <bucket>', 'set --requests and --bandwidth for this bucket of the project')
     .option('--volume-bytes <size>', 'size of all volumes and snapshots', orDefault(gibLimit))
@@ -87,8 +87,6 @@ function setCommand(): Command {
   });
 }
 
-export const byteRate = (text: string): number => bytesLimit(text.replace(/\/s$/, ''));
-
 export function gibLimit(text: string): number {
   const bytes = bytesLimit(text);
   if (bytes < 0) return bytes;
@@ -100,7 +98,8 @@ function limitArgument(text: string, before: Limits = {}): Limits {
   const [, resource, value] = /^([^=]+)=(.+)$/.exec(text) ?? [];
   if (resource === undefined || value === undefined)
     throw new InvalidArgumentError('expected NAME=N, such as volume.snapshots=20.');
-  const parse = unitOf(resource) === 'bytes' ? bytesLimit : countLimit;
+  const ofBytes = resource === resources.bandwidth ? rateLimit : bytesLimit;
+  const parse = unitOf(resource) === 'bytes' ? ofBytes : countLimit;
   return { ...before, [resource]: value === 'default' ? null : parse(value) };
 }
 

@@ -14,10 +14,10 @@ import {
   dataOption,
   folderOf,
   groupCommand,
-  integerArgument,
   jsonOption,
   type OutputOptions,
   print,
+  secondsArgument,
 } from '../options.ts';
 import { printableText } from '../printable.ts';
 
@@ -35,7 +35,7 @@ export function maintenanceCommand(): Command {
     .argument('<name>', 'the machine, as `status` lists it')
     .option('--reason <text>', 'shown in status')
     .option('--leave-servers', 'do not migrate its servers; they stop with the machine')
-    .option('--timeout <seconds>', 'how long to wait', integerArgument(1, 86_400), 3600)
+    .option('--timeout <duration>', 'how long to wait', secondsArgument(1, 86_400), 3600)
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (name: string, options: StartOptions) => {

@@ -15,10 +15,10 @@ import { waitFor } from '../../wait.ts';
 import {
   dataOption,
   folderOf,
-  integerArgument,
   jsonOption,
   type OutputOptions,
   print,
+  secondsArgument,
 } from '../options.ts';
 import { printableText } from '../printable.ts';
 import { refuseUndone } from '../settings/running-check.ts';
@@ -75,9 +75,9 @@ async function restartAlone(options: Options): Promise<void> {
 const rollingCommand = (name: string): Command =>
   new Command(name)
     .option(
-      '--timeout <seconds>',
+      '--timeout <duration>',
       'limit for each step on a member',
-      integerArgument(1, 86_400),
+      secondsArgument(1, 86_400),
       600,
     )
     .option(

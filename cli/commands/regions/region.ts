@@ -6,14 +6,14 @@ import { call } from '#server/operator/client';
 import { runnable } from '../../hints.ts';
 import { progressLine } from '../../progress.ts';
 import {
-  bytesArgument,
   cloudCommand,
-  durationArgument,
   folderOf,
   groupCommand,
   type OutputOptions,
   print,
+  rateArgument,
   repeated,
+  secondsArgument,
 } from '../options.ts';
 import { renderRemovedSecrets } from './identity-text.ts';
 import { protectCommand, renderUnderReplicated } from './protect.ts';
@@ -109,7 +109,7 @@ const waitCommand = (): Command =>
     .option(
       '--timeout <time>',
       'fail after so many seconds, or a time such as 2h',
-      secondsArgument,
+      secondsArgument(0, 31_622_400),
       600,
     )
     .action(async (name: string | undefined, options: Options & { timeout: number }) => {
@@ -151,7 +151,7 @@ const setCommand = (): Command =>
     .option(
       '--bandwidth <rate>',
       'bytes a second that this region may send to NAME, such as 10MiB, or unlimited',
-      rateArgument,
+      bandwidthArgument,
     )
     .addOption(addressOption())
     .option('--identity-home', 'make NAME the region that decides changes of users and projects')
@@ -190,13 +190,9 @@ const removeCommand = (): Command =>
       print(options.json === true ? removed : runnable(lines.join('\n')));
     });
 
-function rateArgument(text: string): number | 'unlimited' {
+function bandwidthArgument(text: string): number | 'unlimited' {
   if (text === 'unlimited') return text;
-  const bytes = bytesArgument(text.replace(/\/s$/, ''));
+  const bytes = rateArgument(text);
   if (bytes >= bandwidthMin) return bytes;
   throw new InvalidArgumentError('expected at least 64KiB (bytes a second), or unlimited.');
-}
-
-function secondsArgument(text: string): number {
-  return durationArgument(/^[\d.]+$/.test(text) ? `${text}s` : text) / 1000;
 }

@@ -10,7 +10,6 @@ import { pollController } from '../../poll-controller.ts';
 import { waitFor } from '../../wait.ts';
 import { allowSharedOption, forceOption } from '../disks/risk-options.ts';
 import {
-  bytesArgument,
   cloudCommand,
   type DataOptions,
   dataOption,
@@ -20,6 +19,7 @@ import {
   numberArgument,
   type OutputOptions,
   print,
+  rateArgument,
   regionOption,
   repeated,
 } from '../options.ts';
@@ -137,7 +137,7 @@ function withChangeOptions(command: Command, about: string): Command {
     .option(
       '--rate <bytes>',
       'bytes per second, for the estimate (default: replicator.copyBytesPerSecond, or 100 MiB)',
-      bytesArgument,
+      rateArgument,
     )
     .addOption(dataOption())
     .addOption(jsonOption());

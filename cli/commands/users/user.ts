@@ -1,7 +1,7 @@
 /** `pileus user …`: users of the default domain and IAM users, their roles and their S3 keys. */
 
 import { Argument, Command } from 'commander';
-import { newPassword } from '#common/input/secrets';
+import { newPassword, unlessUndecoded } from '#common/input/secrets';
 import { randomSecret, systemRandom } from '#common/random';
 import type { CreatedUser, UserSummary } from '#core/control/calls/call-results';
 import type { Cursor } from '#core/control/calls/storage-call-table';
@@ -145,7 +145,7 @@ async function createUser(options: CreateOptions & { readonly name: string }) {
   const folder = folderOf(options);
   const password = options.passwordStdin
     ? await readPassword(process.stdin, process.stderr)
-    : newPassword(options.password ?? randomSecret(systemRandom, 18));
+    : newPassword(unlessUndecoded(options.password ?? randomSecret(systemRandom, 18), 'password'));
   const request = { name, password, role, s3, project: project ?? name };
   const info = (file ?? project) === undefined ? undefined : await call(folder, 'info');
   const user = await withNewFile(file, () =>

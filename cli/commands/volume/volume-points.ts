@@ -4,7 +4,6 @@ import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import type { AttachmentSummary, SnapshotSummary } from '#core/control/calls/call-results';
 import {
-  bytesArgument,
   cloudCommand,
   type DataOptions,
   dataOption,
@@ -12,6 +11,8 @@ import {
   integerArgument,
   type OutputOptions,
   print,
+  rateArgument,
+  secondsArgument,
   sizeArgument,
 } from '../options.ts';
 import { renderTable } from '../table.ts';
@@ -136,9 +137,10 @@ function extendCommand(): Command {
 }
 
 export const retentionOption = (): Option =>
-  new Option('--retention <seconds>', 'retention period for point-in-time recovery').argParser(
-    integerArgument(0, 31_622_400),
-  );
+  new Option(
+    '--retention <duration>',
+    'retention period for point-in-time recovery, such as 7d, or seconds',
+  ).argParser(secondsArgument(0, 31_622_400));
 
 export const durabilityOption = (): Option =>
   new Option(
@@ -159,11 +161,11 @@ function setCommand(): Command {
   )
     .option('--name <name>', 'a new name')
     .option('--iops <n>', 'requests per second', integerArgument(1, 10_000_000))
-    .option('--bandwidth <bytes>', 'bytes per second, such as 100MiB', bytesArgument)
+    .option('--bandwidth <bytes>', 'bytes per second, such as 100MiB', rateArgument)
     .option(
-      '--burst <seconds>',
+      '--burst <duration>',
       'seconds of unused allowance that can be spent in a burst',
-      integerArgument(1, 3600),
+      secondsArgument(1, 3600),
     )
     .option('--unlimited', 'remove all limits that this command does not set')
     .addOption(scheduleOption())

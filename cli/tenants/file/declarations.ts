@@ -15,7 +15,7 @@ import { policy } from './policy.ts';
 import { quotas } from './quotas.ts';
 import * as values from './values.ts';
 
-const { flag, integer, matching, oneOf, text } = values;
+const { flag, matching, oneOf, span, text } = values;
 
 /** Keystone's names have no space at either end. */
 const plainName = (lengthMax: number) =>
@@ -76,7 +76,7 @@ export const iamUserFields = {
 };
 
 const expiry = (what: string, max = 36_500) =>
-  field(`Delete ${what} after so many days`, orNone(integer(1, max)), {
+  field(`Delete ${what} after so many days`, orNone(span('days', 1, max)), {
     initial: null,
     asks: (days, before) =>
       days !== null && days < (before ?? Infinity) && `${what} are deleted after ${days} days`,
@@ -237,10 +237,14 @@ export const volumeFields = {
         [...present].some(([period, count]) => count > (wanted.get(period) ?? 0))) &&
       'any scheduled snapshots beyond the new counts are deleted',
   }),
-  retention: field('Seconds of point-in-time recovery', integer(0, 31_622_400), {
-    initial: 0,
-    asks: (wanted, present = 0) => wanted < present && 'older points in time are lost',
-  }),
+  retention: field(
+    'The period of point-in-time recovery, such as 7d',
+    span('seconds', 0, 31_622_400),
+    {
+      initial: 0,
+      asks: (wanted, present = 0) => wanted < present && 'older points in time are lost',
+    },
+  ),
   durability: field('What a flush waits for', oneOf(['local', 'replicated'])),
   encrypt: field(
     'The name of its encryption key, such as default',

@@ -1,4 +1,4 @@
-/** Damaged and oversized files end in a refusal, within a capped heap and a counted amount of work. */
+/** Damaged and oversized files end in a refusal, within a capped heap and the reader's counts. */
 // @slow
 // @covers cli/tenants/file
 

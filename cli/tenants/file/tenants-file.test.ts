@@ -36,7 +36,9 @@ test('an export holds nothing that a terminal acts on, and keeps every name', ()
   const rules = names.map((name) => [name, { prefix: `${name} `, expireDays: 1 }]);
   const buckets = { abc: { lifecycle: Object.fromEntries(rules), policy: { Statement: names } } };
   const tenants = read(
-    printableText(JSON.stringify({ projects: Object.fromEntries(names.map((one) => [one, { buckets }])) })),
+    printableText(
+      JSON.stringify({ projects: Object.fromEntries(names.map((one) => [one, { buckets }])) }),
+    ),
   );
   const exported = renderTenants(tenants);
   expect([printableText(exported), read(exported)]).toEqual([exported, tenants]);
@@ -56,7 +58,9 @@ test('standard input is refused at the limit, and not read to its end', async ()
   async function* endless() {
     for (const chunk = Buffer.alloc(2 ** 20, ' '); ; mib++) yield chunk;
   }
-  await expect(readTenantsInput({}, endless())).rejects.toThrow(withCode('unreadable-text', '32 MiB'));
+  await expect(readTenantsInput({}, endless())).rejects.toThrow(
+    withCode('unreadable-text', '32 MiB'),
+  );
   expect(mib).toBe(32);
 });
 
@@ -100,7 +104,10 @@ test.each([
   ['users: {ann: {keys: {ann-key: {suspended: false}}}}', 'pileus user key resume'],
   [withBucket(`policy: {a: &a ${'x'.repeat(9_000)}, b: [${'*a,'.repeat(99)}]}`), 'too large'],
   [withBucket(`policy: '{a: &a x, b: *a}'`), 'no anchor'],
-  [`x-0: &a0 x\n${Array.from({ length: 40 }, (_, at) => `x-${at + 1}: &a${at + 1} [*a${at}]\n`).join('')}`, 'line 33: this is nested'],
+  [
+    `x-0: &a0 x\n${Array.from({ length: 40 }, (_, at) => `x-${at + 1}: &a${at + 1} [*a${at}]\n`).join('')}`,
+    'line 33: this is nested',
+  ],
   ['['.repeat(100_000), 'line 1: this is nested'],
   ['{"n":1}\n'.repeat(300_000), 'line 2: this is not YAML'],
   ['# nothing', 'the file is empty'],

@@ -5,11 +5,11 @@ import { readOperatorFile } from '#common/documents/operator-file';
 import { isFailure } from '#common/failure';
 import { badInput } from '#common/input/bad-input';
 import { parseInteger } from '#common/input/numbers';
-import { newPassword } from '#common/input/secrets';
+import { parseSpanIn } from '#common/input/quantities';
+import { newPassword, unlessUndecoded } from '#common/input/secrets';
 import { parseIsoTime } from '#common/time/iso-time';
 import { parseSchedule } from '#core/volume/schedules/schedule';
-import { bytesLimit, countLimit } from '../../commands/buckets/limits.ts';
-import { byteRate } from '../../commands/buckets/quota.ts';
+import { bytesLimit, countLimit, rateLimit } from '../../commands/buckets/limits.ts';
 import { type Form, mapOf, once, scalar } from './forms.ts';
 
 const string = { type: 'string' };
@@ -59,6 +59,10 @@ export const integer = (min: number, max: number): Form<number> =>
     parseInteger(plainly(typed), { min, max }),
   );
 
+/** A number of seconds or days, or a duration. */
+export const span = (unit: 'seconds' | 'days', min: number, max: number): Form<number> =>
+  scalar(amount, (typed) => parseSpanIn(unit, plainly(typed), { min, max }));
+
 /** A size without a unit is read only from 1 MiB on. */
 export const formatSize = (bytes: number): string =>
   formatExactBytes(bytes).replace(/\d$/, bytes === 0 ? '$&' : '$&B');
@@ -81,7 +85,7 @@ const aboveZero = (parse: (text: string) => number) => (typed: string) => {
 };
 
 export const requestRate = limit(aboveZero(countLimit), (count) => count);
-export const bandwidth = limit(aboveZero(byteRate), formatSize);
+export const bandwidth = limit(aboveZero(rateLimit), formatSize);
 
 /** In milliseconds. A duration would mean another time at each run. */
 export const instant = scalar(
@@ -136,7 +140,7 @@ export const secretInVariable = scalar(
   string,
   (name, { env }) => {
     const value = Object.hasOwn(env, name) ? env[name] : undefined;
-    if (value) return new Secret(value);
+    if (value) return new Secret(unlessUndecoded(value, 'secret'));
     const shown = /^[A-Z][A-Z\d]*(_[A-Z\d]+)+$/.test(name) ? name : 'of that name';
     throw badInput(`the environment variable ${shown} is not set, or empty`);
   },

@@ -28,7 +28,7 @@ export interface YamlEntry {
 const nodeSize = 16;
 const sizeMax = 40_000_000;
 
-/** What a word processor or a web page leaves in a value, where it looks like punctuation or air. */
+/** What pasting leaves in a value: a typographic quote, or an invisible character. */
 export const pasted = /^[‘’‚“”„]|^\s|\s$|[\u200b\u2060\ufeff]/;
 
 export function parseTree(text: string, { allowsAliases = true } = {}): YamlNode {

@@ -82,6 +82,8 @@ export const words: OverviewWords = {
       requests: 'Anfragen pro Sekunde',
       bytes: 'Bandbreite pro Sekunde',
       title: 'Ratenbegrenzungen',
+      notBits:
+        'Die Bandbreite gilt in Bytes, und ein kleines b kann Bits bedeuten. Schreiben Sie 12 MiB für 100 Mbit/s.',
       invalid: (of) => `${of}: Eine Ratenbegrenzung muss positiv sein. Leer heißt unbegrenzt.`,
     },
     quotas: {

@@ -83,6 +83,7 @@ export const words = {
       requests: 'Requests per second',
       bytes: 'Bandwidth per second',
       title: 'Rate limits',
+      notBits: 'Bandwidth is in bytes, and a small b can mean bits. For 100 Mbit/s, write 12 MiB.',
       invalid: (of: string) =>
         `${of}: a rate limit must be positive. For no limit, leave it empty.`,
     },

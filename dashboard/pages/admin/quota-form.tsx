@@ -143,6 +143,8 @@ function limitsIn(values: Values, buckets: readonly string[]): RateLimits {
       if (text === '' || (rate >= 1 && Number.isSafeInteger(rate))) return text && String(rate);
       throw new Error(p.identity.rates.invalid(bucket || p.identity.rates.project));
     };
+    if (/(b|bits?|bps|b\/s|bit\/s)\s*$/.test(values[`bytes/${bucket}`] ?? ''))
+      throw new Error(p.identity.rates.notBits);
     return {
       requests: checked('requests', Number),
       bytes: checked('bytes', (text) => parseSize(text, 'MiB')),

@@ -57,7 +57,7 @@ async function fill(cloud: TestCloud, names: readonly string[]): Promise<void> {
     expect((await s3.send({ method: 'PUT', path, body: 'x' })).status).toBe(200);
 }
 
-/** The requests that succeed, by anybody and by each key with each secret. None changes anything. */
+/** The requests that succeed, unsigned and by each key with each secret. They change nothing. */
 async function allowedIn(cloud: TestCloud, names = allBuckets): Promise<string[]> {
   const endpoint = cloud.info.endpoints.s3;
   const requests = names.flatMap((bucket) => [

@@ -40,7 +40,8 @@ function outcomeOf(text: string): string {
   try {
     exported = renderTenants(parseTenants(text, 'tenants.yaml', {}).tenants);
   } catch (error) {
-    if (!isFailure(error) || error.code !== 'bad-tenants-file') throw new Error(text, { cause: error });
+    if (!isFailure(error) || error.code !== 'bad-tenants-file')
+      throw new Error(text, { cause: error });
     assert(error.message.length < 20_000, text);
     return error.message;
   }
@@ -54,8 +55,16 @@ const random = seededRandom(workerData);
 function damaged(text: string): string {
   const [at, from] = [random.below(text.length), random.below(text.length)];
   const piece = pieces[random.below(pieces.length)] ?? '';
-  const inserts = ['', piece, piece, piece.repeat(2_000), text.slice(from, from + random.below(60))];
-  return text.slice(0, at) + inserts[random.below(inserts.length)] + text.slice(at + random.below(3));
+  const inserts = [
+    '',
+    piece,
+    piece,
+    piece.repeat(2_000),
+    text.slice(from, from + random.below(60)),
+  ];
+  return (
+    text.slice(0, at) + inserts[random.below(inserts.length)] + text.slice(at + random.below(3))
+  );
 }
 
 const counts = { accepted: 0, refused: 0 };
@@ -73,8 +82,12 @@ const oversized = {
   lines: outcomeOf('\n'.repeat(30_000_000)),
   block: outcomeOf(`a: |\n${' a\n'.repeat(5_000_000)}`),
   fields: outcomeOf(numbered(20_000, (at) => `f${at}: 1\n`)),
-  text: outcomeOf(`a: &a ${'x'.repeat(100_000)}\nb: &b [${'*a,'.repeat(100)}]\nc: [${'*b,'.repeat(100)}]`),
-  merges: outcomeOf(`a: &a {${numbered(10_000, (at) => `k${at}: 1,`)}}\nb: [${'{<<: *a},'.repeat(10_000)}]`),
+  text: outcomeOf(
+    `a: &a ${'x'.repeat(100_000)}\nb: &b [${'*a,'.repeat(100)}]\nc: [${'*b,'.repeat(100)}]`,
+  ),
+  merges: outcomeOf(
+    `a: &a {${numbered(10_000, (at) => `k${at}: 1,`)}}\nb: [${'{<<: *a},'.repeat(10_000)}]`,
+  ),
 };
 
 parentPort?.postMessage({ ...counts, oversized });
