@@ -104,16 +104,17 @@ test('an expired undo point stays if the server boots from it again', async () =
   expect([await points(), cloud.disks.kept.has(old)]).toEqual([[], true]);
 });
 
-test('a server keeps its oldest and its last three undo points, until it is deleted', async () => {
+test('a server keeps every undo point until it is deleted, and refuses a revert beyond 16', async () => {
   const { path, bootDisk, revert, undo, points } = await newServer();
   const disks: string[] = [];
-  for (let count = 0; count < 5; count++) {
+  for (let count = 0; count < 16; count++) {
     disks.push(bootDisk());
     await revert();
   }
+  await ask(400, 'POST', `${path}/action`, { rebuild: { imageRef: snapshotId } });
   await cloud.reconcile();
-  expect(await points()).toEqual(disks.toSpliced(1, 1));
-  expect(disks.filter((id) => cloud.disks.kept.has(id))).toEqual(disks.toSpliced(1, 1));
+  expect(await points()).toEqual(disks);
+  expect(disks.filter((id) => cloud.disks.kept.has(id))).toEqual(disks);
   await (await newServer()).undo(disks[0] ?? '', 400);
   await undo(disks[0] ?? '');
   await ask(204, 'DELETE', path);

@@ -2,13 +2,16 @@
  * A rebuild from one of the server's own snapshots is a revert, and keeps the boot disk that it
  * replaces as an *undo point*. Undoing it is a rebuild from that disk, and so a revert itself.
  */
-import { surplusUndoPoints, undoPeriodS } from '#core/api';
-import { deleteRows, findRows, sortedRows, updateRows } from '#core/state';
+import { undoPeriodS } from '#core/api';
+import { deleteRows, findRows, sortedRows } from '#core/state';
 import type { ComputeCore, Db, Tx } from './core.ts';
+import { refused } from './failures.ts';
 import type { ServerRow, UndoPointRow } from './tables.ts';
 import { ignoreMissing } from './workflows/missing.ts';
 
 const atOnceMax = 100;
+/** They count against no quota, so their number bounds the space that a server's reverts hold. */
+const pointsMax = 16;
 
 /** Those that have not expired, oldest first. */
 export async function listUndoPoints(
@@ -38,10 +41,22 @@ export async function addUndoPoint(
     .execute();
 }
 
-/** After a revert has succeeded. */
-export async function limitUndoPoints(core: ComputeCore, tx: Tx, serverId: string): Promise<void> {
-  for (const { id } of surplusUndoPoints(await listUndoPoints(core, tx, serverId)))
-    await updateRows(tx, 'compute_undo_point', { id }, { expires_at_us: 0 });
+/**
+ * Before a revert. No undo point is deleted to make room, since each may be an only copy. An undo
+ * has `spare` places, so that the last revert can be undone too.
+ */
+export async function refuseFurtherUndoPoint(
+  core: ComputeCore,
+  tx: Tx,
+  serverId: string,
+  { spare = 0 } = {},
+) {
+  const points = await listUndoPoints(core, tx, serverId);
+  const next = points.at(-pointsMax - spare);
+  if (next === undefined) return;
+  throw refused(
+    `Server ${serverId} was reverted ${points.length} times within a day, and has no room for another undo point. Retry after ${new Date(next.expires_at_us / 1000).toISOString()}, or create a new server from the snapshot.`,
+  );
 }
 
 /** A server's running operation may be reading one, or may yet return to it. */

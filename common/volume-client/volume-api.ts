@@ -36,6 +36,7 @@ const schemas = {
   volume: Type.Object({
     ...common,
     encrypted: Type.Boolean(),
+    'pileus:restorable_until': Type.Optional(text),
     'os-vol-tenant-attr:tenant_id': text,
   }),
   snapshot: Type.Object({
@@ -112,6 +113,13 @@ export class VolumeApi {
     const session = await this.session();
     const found = await ifFound(session.get(`volumev3/${kind}s/${id}`, kind, schemas[kind]));
     return Object(found).status === 'deleted' ? undefined : found;
+  }
+
+  /** Undefined unless the volume is deleted, but still restorable. */
+  async findDeleted(id: string): Promise<Volume | undefined> {
+    const session = await this.session();
+    const found = await ifFound(session.get(`volumev3/volumes/${id}`, 'volume', schemas.volume));
+    return found?.status === 'deleted' ? found : undefined;
   }
 
   /** Waits for its operation to end. Undefined if it is gone. */

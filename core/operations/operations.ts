@@ -62,6 +62,8 @@ export interface Operations {
   /** The operation starts when `transaction` commits, atomically with its resource. */
   start(operation: NewOperation, transaction?: AnyTransaction): Promise<Operation>;
   find(id: string): Promise<Operation | undefined>;
+  /** It is not part of an `Operation`, which users can see. */
+  findInput(id: string): Promise<unknown>;
   steps(id: string): Promise<OperationStepRow[]>;
   findLatest(resource: {
     readonly type: string;
@@ -239,6 +241,11 @@ class StoredOperations implements Operations {
   async find(id: string): Promise<Operation | undefined> {
     const row = await this.store.find(id);
     return row && operationOf(row);
+  }
+
+  async findInput(id: string): Promise<unknown> {
+    const row = await this.store.find(id);
+    return row && JSON.parse(row.input);
   }
 
   steps(id: string): Promise<OperationStepRow[]> {

@@ -59,7 +59,7 @@ export function volumesForServers(core: VolumeCore): ServerVolumes {
     checkReimage: async (volumeId, image, transaction) => {
       const volume = await findRow(reader(transaction), 'volume', volumeId);
       if (volume === undefined) throw notFound('Volume', volumeId);
-      await refuseReimage(reader(transaction), volume, image);
+      await refuseReimage(core, reader(transaction), volume, image);
     },
     reimage: (volumeId, image, options) => reimageForServer(core, { volumeId, image }, options),
   };

@@ -17,7 +17,12 @@ export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-lin
 export { mirrorRecord } from './mirrors/mirror-record.ts';
 export type { ClearExport } from './operator/addresses.ts';
 export type { OperatorVolumes } from './operator/for-operator.ts';
-export type { OperatorAttachment, OperatorSnapshot, OperatorVolume } from './operator/lookups.ts';
+export type {
+  DeletedVolume,
+  OperatorAttachment,
+  OperatorSnapshot,
+  OperatorVolume,
+} from './operator/lookups.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
 export { parseSchedule, planPruning } from './schedules/schedule.ts';

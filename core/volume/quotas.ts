@@ -4,8 +4,9 @@ import { type Facts, isFailure } from '#common';
 import { insertRows } from '#core/state';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
-import { operatorUser } from './operator/parts.ts';
+import { isOperator, operatorUser } from './operator/parts.ts';
 import type { VolumeSettings } from './settings.ts';
+import type { Requester } from './status/operations.ts';
 import { recordVolumeUsage } from './status/usage.ts';
 import type { SnapshotRow, VolumeRow } from './tables.ts';
 
@@ -118,6 +119,9 @@ export const countExisting: typeof reserveVolumeQuota = (
   holder,
   amounts,
 ) => core.quotas.record(transaction, { scope: projectId, holder }, declared(core, amounts));
+
+export const quotaClaimOf = (by: Requester): typeof reserveVolumeQuota =>
+  isOperator(by) ? countExisting : reserveVolumeQuota;
 
 function declared(core: VolumeCore, amounts: VolumeQuotaAmounts): VolumeQuotaAmounts {
   for (const name of Object.keys(amounts)) core.declareQuota(name);

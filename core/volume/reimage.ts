@@ -2,13 +2,14 @@
 
 import { Failure } from '#common';
 import type { ImageSource, ReimageOptions, ReimageSource } from '#core/api';
+import { refuseWhileCloning } from './changes/readiness.ts';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
-import { refuseWhileCloning } from './resources/volumes.ts';
 import { findRow, hasSnapshots } from './rows.ts';
 import { failureMessage } from './status/operation-failure.ts';
 import { lockRowForOperation } from './status/operations.ts';
 import type { VolumeRow } from './tables.ts';
+import { refuseUndoPoints } from './undo-points.ts';
 
 /** The `volume_image_metadata` of a volume that is created from the image. */
 export function imageMetadata(image: ImageSource): Record<string, string> {
@@ -27,6 +28,7 @@ export function imageMetadata(image: ImageSource): Record<string, string> {
 
 /** Fails with `invalid` if the image cannot replace the volume's content. */
 export async function refuseReimage(
+  core: VolumeCore,
   transaction: Pick<Tx, 'selectFrom'>,
   volume: VolumeRow,
   image: ReimageSource,
@@ -35,6 +37,7 @@ export async function refuseReimage(
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
     });
+  await refuseUndoPoints(core, volume.id);
   await refuseWhileCloning(transaction, 'source_volid', volume.id);
   if ('copyOf' in image) return;
   if (Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib) > volume.size_gib)
@@ -60,7 +63,7 @@ export async function reimageForServer(
     if (volume === undefined) throw volumeFailure('not-found', { what: 'Volume', id: volumeId });
     if (volume.operation_id !== null && volume.operation_kind === 'volume.reimage')
       return volume.operation_id;
-    await refuseReimage(transaction, volume, image);
+    await refuseReimage(core, transaction, volume, image);
     const operation = await core.operations.start(
       {
         workflow: 'volume.reimage',

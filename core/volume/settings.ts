@@ -58,7 +58,7 @@ export const volumeSettings = declareSettings({
     min: 0,
     max: 2_592_000_000,
     about:
-      'How long a volume deleted with `?restorable=true`, as the dashboard does, can be restored; 0 deletes it immediately.',
+      'How long a volume deleted by `pileus volume delete`, in the dashboard or with `?restorable=true` can be restored; 0 deletes it immediately.',
   },
   retiredQuotaMultiple: {
     type: 'integer',

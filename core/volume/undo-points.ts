@@ -1,16 +1,23 @@
 /**
  * A revert first takes an *undo point*: a snapshot that the engine deletes after a day. It has no
  * row, so Cinder neither lists nor counts it. Undoing a revert is a revert to that snapshot.
+ *
+ * Invariant: before its expiry, an undo point goes only on request, or when its owner deletes the
+ * volume or gives it away. What would need its place is refused.
  */
-import { surplusUndoPoints, undoPeriodS } from '#core/api';
+import { undoPeriodS } from '#core/api';
+import { unlessMissing } from '#core/operations';
 import type { VolumeCore } from './core.ts';
 import type { EngineSnapshot } from './engine.ts';
+import { volumeFailure } from './failures.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
 import { refuseHolders, refuseWriters } from './writers.ts';
 
 export type RevertTarget = { readonly snapshot: string } | { readonly atMs: number };
 
 const prefix = 'undo-';
+/** Undo points count against no quota, so their data is limited to so many times the volume. */
+const sizesMax = 4;
 
 export const isUndoPoint = (snapshotId: string): boolean => snapshotId.startsWith(prefix);
 
@@ -37,14 +44,34 @@ export async function revertWithUndo(
   await core.engine.revert(volumeId, to, revertId, undo);
 }
 
-export const limitUndoPoints = (core: VolumeCore, volumeId: string): Promise<void> =>
-  deleteUndoPoints(core, volumeId, surplusUndoPoints);
-
-export async function deleteUndoPoints(
-  core: VolumeCore,
-  volumeId: string,
-  select = (all: readonly EngineSnapshot[]) => all,
-): Promise<void> {
-  for (const { id } of select(await listUndoPoints(core, volumeId)))
+export async function deleteUndoPoints(core: VolumeCore, volumeId: string): Promise<void> {
+  for (const { id } of await listUndoPoints(core, volumeId))
     await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, id));
+}
+
+/** Before a revert. Other snapshots are allowed one size each, since the data is measured as one. */
+export async function refuseFullUndoSpace(core: VolumeCore, volumeId: string): Promise<void> {
+  const all = (await unlessMissing(core.engine.listSnapshots(volumeId))) ?? [];
+  const points = all.filter(({ id }) => isUndoPoint(id));
+  if (points.length < sizesMax) return;
+  const [report] = (await core.engine.report([volumeId])).volumes;
+  const sizes = sizesMax + all.length - points.length;
+  if (report?.space === undefined || report.space.pinnedBytes < sizes * report.sizeBytes) return;
+  throw volumeFailure('refused-conflict', {
+    why: `The undo points of volume ${volumeId} hold ${sizesMax} times its size, so a revert has no room for another. ${remedyOf(volumeId, points[0])}`,
+  });
+}
+
+/** Before a restore, a reimage or a copying retype, which delete all snapshots of the old content. */
+export async function refuseUndoPoints(core: VolumeCore, volumeId: string): Promise<void> {
+  const last = (await unlessMissing(listUndoPoints(core, volumeId)))?.at(-1);
+  if (last === undefined) return;
+  throw volumeFailure('invalid-volume', {
+    why: `Volume ${volumeId} has undo points, which would be lost with its content. ${remedyOf(volumeId, last)}`,
+  });
+}
+
+function remedyOf(volumeId: string, point: EngineSnapshot | undefined): string {
+  const expiry = new Date((point?.expiresUs ?? 0) / 1000).toISOString();
+  return `Retry after ${expiry}, or delete undo points in the dashboard or with DELETE /volumes/${volumeId}/undo-points/ID.`;
 }

@@ -19,6 +19,7 @@ export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name
   'user-iam-create': { project: '--project' },
   'volume-clone': { project: '--project' },
   'volume-snapshot': { others: 'snapshots of several volumes' },
+  'volume-delete': { now: 'volume delete --now; it deletes every volume at once' },
 };
 
 /** `down --all` must work with every release, because it is the remedy. */

@@ -91,6 +91,6 @@ test('the damaged objects and ranges are named until they are deleted', async ()
   });
 
   for (const path of [`plain/${odd}`, 'plain/rotten', 'coded/gone']) await swift('DELETE', path);
-  await cloud.pileus(['volume', 'delete', 'disk']);
+  await cloud.pileus(['volume', 'delete', 'disk', '--now']);
   await until(async () => (await cloudStatus(cloud)).verification?.lost === 0);
 });

@@ -75,7 +75,11 @@ test("it has the credential's rights and quotas, and no others", async () => {
   expect(await refusal('list', '--data', 'mistyped')).toContain('No cloud runs');
   await refusal('delete', 'web-1', '--cascade');
   await volume('detach', 'web-1', 'nbd');
-  await volume('delete', 'web-1', '--cascade');
+  const kept = await volume('delete', 'web-1', '--cascade', '--json');
+  expect(await volume('list', '--deleted', '--json')).toEqual([kept]);
+  expect(await volume('undelete', 'web-1', '--json')).toMatchObject({ state: 'available' });
+  await volume('delete', 'web-1', '--cascade', '--now');
+  await refusal('undelete', 'web-1');
   const listed = await volume('list', '--json');
   expect(listed).toMatchObject([{ name: 'base' }, { name: 'copy' }, { name: 'web-2' }]);
 });

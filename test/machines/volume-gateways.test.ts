@@ -141,7 +141,7 @@ test('with a machine down, volumes are deleted and a local one is not taken from
     await call(controller(), 'volume-release', { volume });
     for (const { id } of await call(controller(), 'volume-attachments', { volume }))
       await call(controller(), 'volume-detach', { volume, attachment: id });
-    await call(controller(), 'volume-delete', { volume, cascade: true });
+    await call(controller(), 'volume-delete', { volume, cascade: true, now: true });
   }
   await expect(runOk('qemu-img', ['info', local('m2').href])).rejects.toThrow('durability local');
   await machines.get('m3').boot();

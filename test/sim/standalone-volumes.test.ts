@@ -77,9 +77,13 @@ test('standalone volumes are adopted with their snapshots and exports, above the
   expect(await operator.find('disk')).toHaveLength(2);
 
   expect((await ask('DELETE', `/volumes/${id}?cascade=true`)).code).toBe(400);
-  await expect(operator.delete(id, false)).rejects.toMatchObject({ code: 'snapshot-in-use' });
+  for (const one of await operator.attachments(id))
+    await operator.detach(id, { name: one.id, force: false });
+  await expect(operator.delete(id, { cascade: false, now: true })).rejects.toMatchObject({
+    code: 'snapshot-in-use',
+  });
   await operator.deleteSnapshot(id, snapshot.id);
-  await operator.delete(id, false);
+  await operator.delete(id, { cascade: false, now: true });
   expect(await operator.find(id)).toEqual([]);
 
   // The key file stays the operator's through a backup and its restore.
@@ -106,8 +110,8 @@ test('volumes of the command line leave the API its whole quota', async () => {
   expect([code, (await create(1)).code]).toEqual([202, 413]);
   const extend = { 'os-extend': { new_size: 5 } };
   expect((await ask('POST', `/volumes/${id}/action`, extend, 'other')).code).toBe(413);
-  await other.delete(id, true);
-  await other.delete(volume.id, false);
+  await other.delete(id, { cascade: true, now: true });
+  await other.delete(volume.id, { cascade: false, now: true });
   await ask('DELETE', quotas);
 });
 
@@ -197,18 +201,34 @@ test('the next start finishes the exports that a crash interrupted', async () =>
   ]);
 });
 
-test('the command deletes only its own volumes with their exports, and no attached one', async () => {
+test('the command deletes no volume with an export or another attachment, whoever created it', async () => {
   const [own, attached] = [await standalone('exported'), await standalone('attached')];
   await engine.detach(attached, 'operator');
   await adoptAll();
   await ask('POST', '/attachments', { attachment: { volume_uuid: attached } });
   const { id: ofApi } = (await ask('POST', '/volumes', { volume: { size: 1 } })).volume;
   for (const id of [own, ofApi]) await operator.export(id, { protocol: 'nbd', mode: 'rw' });
-  for (const id of [attached, ofApi])
-    await expect(operator.delete(id, false)).rejects.toMatchObject({ code: 'volume-in-use' });
+  for (const id of [own, attached, ofApi])
+    await expect(operator.delete(id, { cascade: false, now: true })).rejects.toMatchObject({
+      code: 'volume-in-use',
+    });
   expect((await ask('DELETE', `/volumes/${own}`)).code).toBe(400);
-  await operator.delete(own, false);
-  expect(await operator.find(own)).toEqual([]);
+  expect(await operator.find(own)).toHaveLength(1);
+});
+
+test('an unmanaged volume is deleted only for good, and not while it is exported', async () => {
+  const { id } = (await ask('POST', '/volumes', { volume: { size: 1 } })).volume;
+  await ask('POST', `/volumes/${id}/action`, { 'os-unmanage': null });
+  await operator.export(id, { name: 'kvm1', mode: 'rw' });
+  await expect(operator.delete(id, { cascade: false, now: true })).rejects.toMatchObject({
+    code: 'volume-in-use',
+  });
+  await operator.detach(id, { name: 'kvm1', force: false });
+  await expect(operator.delete(id, { cascade: false, now: false })).rejects.toMatchObject({
+    code: 'deletion-is-final',
+  });
+  await operator.delete(id, { cascade: false, now: true });
+  expect(await operator.find(id)).toEqual([]);
 });
 
 test('a failed command reports the cause, and leaves the volume as it was', async () => {

@@ -10,6 +10,8 @@ it('a volume that is restored just as its restore period ends is not deleted', a
   const { volumeId, gateway, volumes } = scene;
   // This is the operation's last call before it becomes irreversible.
   gateway.listSnapshots = async (id) => {
+    // The request makes the same call.
+    if ((await scene.show()).status !== 'deleted') return await volumes.listSnapshots(id);
     gateway.listSnapshots = (other) => volumes.listSnapshots(other);
     await scene.begin('POST', `/volumes/${volumeId}/action`, { restore: null });
     return await volumes.listSnapshots(id);

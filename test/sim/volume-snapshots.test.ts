@@ -287,13 +287,20 @@ test("a revert can be undone for a day, and changes none of Cinder's lists or qu
   await act(202, id, { 'pileus-revert': { undo_point_id: point?.id } });
   expect(await read(id)).toBe(2);
 
-  for (let count = 0; count < 4; count++) await act(202, id, { revert: { snapshot_id: good } });
+  for (let byte = 10; byte < 16; byte++) {
+    await write(id, byte);
+    await act(202, id, { revert: { snapshot_id: good } });
+  }
   const kept = await undoPoints(id);
-  expect([kept.length, kept[0]]).toEqual([4, point]);
+  for (const [at, one] of kept.slice(2).entries()) {
+    await act(202, id, { 'pileus-revert': { undo_point_id: one.id } });
+    expect(await read(id)).toBe(10 + at);
+  }
+  expect([kept.length, kept[0]]).toEqual([8, point]);
   await write(id, 3);
   const last = await operator().revert(id, { snapshot: good });
   await operator().revert(id, { snapshot: last?.id ?? '' });
-  expect([await read(id), (await undoPoints(id)).length]).toEqual([3, 6]);
+  expect([await read(id), (await undoPoints(id)).length]).toEqual([3, 16]);
   await ask(202, 'DELETE', `/snapshots/${good}`);
   await ask(202, 'DELETE', `/volumes/${id}`);
   await expect(engine.get(id)).rejects.toThrow(withCode('volume-missing'));
@@ -311,8 +318,38 @@ test('a refused revert leaves no undo point, and a transfer passes none on', asy
   expect(await undoPoints(id)).toEqual([]);
   await operator().revert(id, { snapshot: good });
   const { transfer } = await ask(202, 'POST', '/volume-transfers', { transfer: { volume_id: id } });
+  expect(await undoPoints(id)).toHaveLength(1);
+  const accept = { auth_key: transfer.auth_key };
+  await ask(202, 'POST', `/volume-transfers/${transfer.id}/accept`, { accept });
   expect(await undoPoints(id)).toEqual([]);
-  await ask(202, 'DELETE', `/volume-transfers/${transfer.id}`);
+});
+
+test('what needs the place of an undo point is refused until that is deleted', async () => {
+  const id = await newVolume();
+  const { backup } = await ask(202, 'POST', '/backups', { backup: { volume_id: id } });
+  const good = await snapshot(id, 'good');
+  const revert = (status: number) => act(status, id, { revert: { snapshot_id: good } });
+  for (let count = 0; count < 4; count++) await revert(202);
+  // As if each undo point, the snapshot and the pin of the backup held a whole volume of their own.
+  const all = await engine.report([id]);
+  const space = { liveBytes: gib, pinnedBytes: 6 * gib };
+  const volumes = all.volumes.map((one) => ({ ...one, space }));
+  vi.spyOn(gateway, 'report').mockResolvedValue({ ...all, volumes });
+  expect(JSON.stringify(await revert(409))).toContain('no room for another');
+  const remove = (point: string, status = 204, token?: string) =>
+    ask(status, 'DELETE', `/volumes/${id}/undo-points/${point}`, undefined, token);
+  const first = (await undoPoints(id))[0]?.id ?? '';
+  await remove(first, 403, 'reader');
+  await remove(good, 404);
+  await remove(first);
+  await revert(202);
+  await ask(202, 'DELETE', `/snapshots/${good}`);
+  const restore = (status: number) =>
+    ask(status, 'POST', `/backups/${backup.id}/restore`, { restore: { volume_id: id } });
+  expect(JSON.stringify(await restore(400))).toContain('has undo points');
+  for (const point of await undoPoints(id)) await remove(point.id);
+  await restore(202);
+  await ask(202, 'DELETE', `/backups/${backup.id}`);
 });
 
 /** It had the byte 1 at the time, which has no offset, and has had 2 for half an hour. */

@@ -1,7 +1,11 @@
 /** Prints a volume as text or JSON. */
 
 import { renderBytes } from '#common/amounts';
-import type { RevertedVolume, VolumeSummary } from '#core/control/calls/call-results';
+import type {
+  DeletedVolumeSummary,
+  RevertedVolume,
+  VolumeSummary,
+} from '#core/control/calls/call-results';
 import { runnable } from '../../hints.ts';
 import { print } from '../options.ts';
 import { printableLine } from '../printable.ts';
@@ -60,4 +64,25 @@ export function printVolumes(volumes: readonly VolumeSummary[]): void {
     id,
   ]);
   print(renderTable(['name', 'project', 'size', 'used', 'state', 'id'], rows));
+}
+
+export function printDeleted(volume: DeletedVolumeSummary, needsProject: boolean): void {
+  const { id, name, kept_until: until } = volume;
+  const project = needsProject ? ` --project ${volume.project_id}` : '';
+  print(`Deleted ${printableLine(name)}. To bring it back, until ${until}:`);
+  print(runnable(`  pileus volume undelete ${id}`));
+  print('Its space is freed then. To free it at once, for good:');
+  print(runnable(`  pileus volume delete ${id} --now${project}`));
+}
+
+export function printDeletedVolumes(volumes: readonly DeletedVolumeSummary[]): void {
+  const rows = volumes.map(({ id, size, name, project, stored, kept_until }) => [
+    name,
+    project,
+    renderBytes(size),
+    stored === undefined ? '-' : renderBytes(stored),
+    kept_until,
+    id,
+  ]);
+  print(renderTable(['name', 'project', 'size', 'takes', 'kept until', 'id'], rows));
 }

@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { applyInstallSetting } from '#common/system/environment';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -11,7 +11,6 @@ import { progressLine } from '../../progress.ts';
 import { summaries } from '../../summaries.ts';
 import {
   cloudCommand,
-  type DataOptions,
   dataOption,
   folderOf,
   groupCommand,
@@ -21,7 +20,7 @@ import {
   sizeArgument,
 } from '../options.ts';
 import { mountCommands } from './mount/mount-commands.ts';
-import { printVolume, printVolumes } from './print-volume.ts';
+import { printDeleted, printDeletedVolumes, printVolume, printVolumes } from './print-volume.ts';
 import { ensureProject, isRemote, volumeCall } from './volume-call.ts';
 import {
   durabilityOption,
@@ -57,6 +56,7 @@ export function volumeCommand(): Command {
     listCommand(),
     showCommand(),
     deleteCommand(),
+    undeleteCommand(),
     ...mountCommands(),
     ...volumePointCommands(),
   ]).addHelpText('after', examples);
@@ -141,14 +141,27 @@ function listCommand(): Command {
   )
     .option('--project <project>', 'only the volumes of this project, by name or id')
     .option('--all', 'also root disks, and with --json all projects')
-    .action(async (options: OutputOptions & { project?: string; all?: boolean }) => {
-      const { project, all = false, json = false } = options;
-      const isOfAdmin = json && !all && project === undefined;
-      const scope = { projects: true, rootDisks: all, ...(project !== undefined && { project }) };
-      const volumes = await volumeCall(options, 'volume-list', isOfAdmin ? {} : scope);
-      if (json) print(volumes);
-      else printVolumes(volumes);
-    });
+    .addOption(
+      new Option('--deleted', 'the deleted volumes that can be undeleted').conflicts('all'),
+    )
+    .action(
+      async (options: OutputOptions & { project?: string; all?: boolean; deleted?: boolean }) => {
+        const { project, all = false, json = false } = options;
+        if (options.deleted === true) {
+          const deleted = await volumeCall(
+            options,
+            'volume-deleted-list',
+            project === undefined ? {} : { project },
+          );
+          return json ? print(deleted) : printDeletedVolumes(deleted);
+        }
+        const isOfAdmin = json && !all && project === undefined;
+        const scope = { projects: true, rootDisks: all, ...(project !== undefined && { project }) };
+        const volumes = await volumeCall(options, 'volume-list', isOfAdmin ? {} : scope);
+        if (json) print(volumes);
+        else printVolumes(volumes);
+      },
+    );
 }
 
 function showCommand(): Command {
@@ -159,17 +172,32 @@ function showCommand(): Command {
     });
 }
 
+interface DeleteOptions extends OutputOptions {
+  readonly cascade?: boolean;
+  readonly now?: boolean;
+  readonly project?: string;
+}
+
 function deleteCommand(): Command {
-  return new Command('delete')
-    .description('delete a volume that has no client, export or other attachment')
+  return cloudCommand(
+    'delete',
+    'delete a volume that has no client, export or other attachment; it can be undeleted for a while',
+  )
     .argument('<volume>', 'id or name')
-    .addOption(dataOption())
     .option('--cascade', 'also delete its snapshots')
+    .option('--now', 'free its space at once, for good; also of a volume that is deleted already')
     .option('--project <project>', "the volume's project, required unless it is the admin project")
-    .action(
-      async (volume: string, options: DataOptions & { cascade?: boolean; project?: string }) => {
-        const { data, ...rest } = options;
-        await volumeCall({ data }, 'volume-delete', { volume, ...rest });
-      },
-    );
+    .action(async (volume: string, { data, json, ...rest }: DeleteOptions) => {
+      const kept = await volumeCall({ data }, 'volume-delete', { volume, ...rest });
+      if (json === true) print(kept ?? null);
+      else if (kept) printDeleted(kept, rest.project !== undefined);
+    });
+}
+
+function undeleteCommand(): Command {
+  return cloudCommand('undelete', 'bring back a deleted volume, with its snapshots')
+    .argument('<volume>', 'id or name, as in volume list --deleted')
+    .action(async (volume: string, options: OutputOptions) => {
+      printVolume(await volumeCall(options, 'volume-undelete', { volume }), options.json);
+    });
 }

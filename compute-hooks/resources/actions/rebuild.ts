@@ -18,7 +18,7 @@ import { keepPassword, newPassword } from '../../passwords.ts';
 import { countAttachments, disksOf, findServer } from '../../rows.ts';
 import { vmState } from '../../status.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
-import { listUndoPoints } from '../../undo-points.ts';
+import { listUndoPoints, refuseFurtherUndoPoint } from '../../undo-points.ts';
 import { findKeypair } from '../keypairs.ts';
 import { hostnameOf } from '../servers/create-server.ts';
 import { findImage } from '../servers/find-image.ts';
@@ -75,6 +75,7 @@ async function newRoot(core: ComputeCore, transaction: Tx, server: ServerRow, im
   }
   checkImageFits(flavorWithRoot(parseFlavor(server.flavor_json), [root]), image);
   const input = { ...swapOf(core, root), isRevert: isSnapshotOf(server, image) };
+  if (input.isRevert) await refuseFurtherUndoPoint(core, transaction, server.id);
   return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
 }
 
@@ -95,6 +96,7 @@ async function planUndo(core: ComputeCore, transaction: Tx, server: ServerRow, i
     throw refused(
       `Server ${server.id} has no undo point ${id}, or it has expired. List them with GET /servers/${server.id}/undo-points.`,
     );
+  await refuseFurtherUndoPoint(core, transaction, server.id, { spare: 4 });
   const { image_id, image_json, firmware } = point;
   const common = { rests: vmState(server) === 'stopped', row: { image_id, image_json, firmware } };
   if (boot.kind === 'root') {
@@ -123,6 +125,7 @@ async function sameVolume(
   if (request.minor >= reimageFrom) {
     await checkReimage(core, transaction, volumeId, image);
     const undo = isSnapshotOf(row, image) && { undoPointId: core.newId() };
+    if (undo) await refuseFurtherUndoPoint(core, transaction, row.id);
     return { change: 'rebuild-volume', input: { volumeId, image, ...undo } };
   }
   const { imageProperties } = await findVolume(core, row.project_id, volumeId, transaction);

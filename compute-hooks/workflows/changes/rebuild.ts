@@ -8,7 +8,7 @@ import type { ComputeCore, Tx } from '../../core.ts';
 import { change } from '../../operations.ts';
 import { disksOf, findServer, noSwapColumns } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
-import { addUndoPoint, limitUndoPoints } from '../../undo-points.ts';
+import { addUndoPoint } from '../../undo-points.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import {
@@ -35,7 +35,6 @@ async function finishRebuild(core: ComputeCore, step: ChangeStep) {
   if (power === 'running') await startGuest(core, { ...server, ...row }, signal);
   return {
     row: { mode: 'normal' as const, power, launched_at_us: core.clock.latestUs() },
-    commit: (transaction: Tx) => limitUndoPoints(core, transaction, server.id),
   };
 }
 
@@ -147,8 +146,8 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
           await change(core, transaction, server.id, step.operation, { before_json });
           if (input.isRevert === true) await addUndoPoint(core, transaction, server, old.volume_id);
         });
-      const { row, commit } = await finishRebuild(core, step);
-      return { row: { ...row, before_json: '{}' }, commit };
+      const { row } = await finishRebuild(core, step);
+      return { row: { ...row, before_json: '{}' } };
     },
     undo: async (core, { server, input, operation }) => {
       const root = await rootOf(core, server.id);

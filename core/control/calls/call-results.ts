@@ -60,6 +60,11 @@ export interface VolumeSummary {
   readonly nbd_unix?: string;
 }
 
+export interface DeletedVolumeSummary extends VolumeSummary {
+  /** In ISO 8601. It can be undeleted until then. */
+  readonly kept_until: string;
+}
+
 export type DeletedBackups = Freed & { readonly deleted: readonly string[] };
 
 /** Times are in ISO 8601. */

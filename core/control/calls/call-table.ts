@@ -315,7 +315,12 @@ export const callTable = {
   /** The IDs of each server's volumes, which a backup of the cloud pins together. */
   'server-disk-list': takes({}).returns<string[][]>(),
   'volume-show': takes({ volume }).returns<answers.VolumeSummary>(),
-  'volume-delete': takes({ volume, cascade: flag, project: filter }).returns<void>(),
+  /** Returns the volume if it can be undeleted. */
+  'volume-delete': takes({ volume, cascade: flag, project: filter, now: flag }).returns<
+    answers.DeletedVolumeSummary | undefined
+  >(),
+  'volume-deleted-list': takes({ project: filter }).returns<answers.DeletedVolumeSummary[]>(),
+  'volume-undelete': takes({ volume }).returns<answers.VolumeSummary>(),
   'volume-snapshot': takes({
     volume,
     name: optional(name),

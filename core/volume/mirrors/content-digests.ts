@@ -51,7 +51,7 @@ export async function answerWindow(
     throw new Failure(
       'corrupt',
       'mirror-damaged',
-      `The mirror in region ${(await link.view()).self} is too damaged to open. To have it copied again, run there: pileus volume delete ${id} --cascade`,
+      `The mirror in region ${(await link.view()).self} is too damaged to open. To have it copied again, run there: pileus volume delete ${id} --cascade --now`,
       { cause: error },
     );
   }

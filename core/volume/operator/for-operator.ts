@@ -9,17 +9,19 @@ import { adopt, adoptAll, adoptRestored } from './adoption.ts';
 import {
   createSnapshots,
   deleteSnapshot,
-  deleteVolume,
   detachVolume,
   exportVolume,
   extendVolume,
+  refuseCreation,
   renameVolume,
   revertVolume,
 } from './changes.ts';
+import { deleteVolume, undeleteVolume } from './deletion.ts';
 import {
   findVolumes,
   getSnapshot,
   listAttachments,
+  listDeleted,
   listSnapshots,
   listVolumes,
 } from './lookups.ts';
@@ -35,6 +37,7 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     adoptRestored: adoptRestored.bind(null, operator),
     find: findVolumes.bind(null, operator),
     list: listVolumes.bind(null, operator),
+    refuseCreation: refuseCreation.bind(null, core),
     /** Records a volume that a command has just created in the engine. */
     async record(id: string, isExported: boolean): Promise<void> {
       await adopt(operator, id, (await parts.store.get(id)).project);
@@ -46,6 +49,8 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
     extend: extendVolume.bind(null, core),
     revert: revertVolume.bind(null, core),
     delete: deleteVolume.bind(null, operator),
+    deleted: listDeleted.bind(null, core),
+    undelete: undeleteVolume.bind(null, core),
     snapshots: listSnapshots.bind(null, operator),
     /** Checks the text before a command changes anything, and returns a function that sets it. */
     prepareSchedule(text: string | undefined) {

@@ -6,6 +6,7 @@ import { inPages } from '#core/operations';
 import { findRows, sortedRows } from '#core/state';
 import type { VolumeCore } from '../core.ts';
 import { engineIdOf, isExport, ownAddress } from '../exports/export-rows.ts';
+import { findKeptUntilUs } from '../resources/discarded.ts';
 import { findRow } from '../rows.ts';
 import { withConnections } from '../status/connected.ts';
 import { snapshotStatus } from '../status/status.ts';
@@ -29,7 +30,7 @@ export interface OperatorVolume {
 const gib = 2 ** 30;
 const batchMax = 1000;
 
-/** A volume that can still be restored is in no listing. */
+/** A volume that can still be restored is only in `listDeleted`. */
 const isListed = (row: VolumeRow): boolean =>
   row.operation_id === null || row.operation_kind !== 'volume.discard';
 
@@ -98,6 +99,32 @@ export async function listVolumes(operator: Operator, listing: Listing): Promise
     all.push([...own.values()].sort((a, b) => (a.id < b.id ? -1 : 1)));
   }
   return all.flat();
+}
+
+export interface DeletedVolume extends OperatorVolume {
+  /** It can be undeleted until then. */
+  readonly keptUntilUs: number;
+}
+
+/** The deleted volumes of all projects that can still be restored. `text` is an ID or a name. */
+export async function listDeleted(core: VolumeCore, text?: string): Promise<DeletedVolume[]> {
+  const rows = await core.db
+    .selectFrom('volume')
+    .selectAll()
+    .where('operation_kind', '=', 'volume.discard')
+    .where('operation_id', 'is not', null)
+    .$if(text !== undefined, (query) =>
+      query.where((row) => row.or([row('id', '=', text ?? ''), row('name', '=', text ?? '')])),
+    )
+    .execute();
+  const all: DeletedVolume[] = [];
+  for (const row of rows) {
+    const { id, name, project_id: projectId, size_gib } = row;
+    const volume = { id, name: name || id, projectId, sizeBytes: size_gib * gib, state: 'deleted' };
+    const keptUntilUs = await findKeptUntilUs(core, row);
+    if (keptUntilUs !== undefined) all.push({ ...volume, keptUntilUs });
+  }
+  return all;
 }
 
 /** The adoption at the start may not have reached them yet. */

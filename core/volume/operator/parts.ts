@@ -1,10 +1,15 @@
 /** What the commands of `pileus volume` and the adoption work with. */
+import { findRow } from '#core/state';
 import type { VolumeCore } from '../core.ts';
 import type { EngineVolumeEntry } from '../engine.ts';
 import type { VolumeStore } from '../recovery/comparison.ts';
+import type { Requester } from '../status/operations.ts';
 
 /** The `user_id` of what an operator has created on the command line. */
 export const operatorUser = 'operator';
+
+/** Quotas count what the operator does, and refuse none of it. */
+export const isOperator = ({ caller }: Requester): boolean => caller?.userId === operatorUser;
 
 export interface OperatorParts {
   readonly store: VolumeStore;
@@ -17,6 +22,9 @@ export interface OperatorParts {
 export interface Operator extends OperatorParts {
   readonly core: VolumeCore;
 }
+
+export const isRecorded = async ({ db }: VolumeCore, id: string): Promise<boolean> =>
+  (await findRow(db, 'volume', { id }, ['id'])) !== undefined;
 
 export interface IndexedVolume extends EngineVolumeEntry {
   /** The volume service has a row for it. */

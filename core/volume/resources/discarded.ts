@@ -8,9 +8,17 @@ import { notFound, volumeFailure } from '../failures.ts';
 import { reinstateVolumeQuota } from '../quotas.ts';
 import { findRow, setOperationColumns } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';
+import { keptUntilUs } from '../workflows/delete-volume.ts';
 
 const keeperOf = ({ operation_id, operation_kind }: VolumeRow): string | undefined =>
   operation_kind === 'volume.discard' ? (operation_id ?? undefined) : undefined;
+
+/** Undefined unless the volume is deleted and can be restored. */
+export async function findKeptUntilUs(core: VolumeCore, row: VolumeRow) {
+  const id = keeperOf(row);
+  const operation = id === undefined ? undefined : await core.operations.find(id);
+  return operation && keptUntilUs(core, operation, await core.operations.findInput(operation.id));
+}
 
 export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promise<void> {
   const keeper = await core.change(async (transaction) => {

@@ -4,6 +4,7 @@ import { Value } from 'typebox/value';
 import type { Route } from '#core/api';
 import { updateRows } from '#core/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import { beginSnapshotDelete } from '../changes/snapshots.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { unknownAction, volumeFailure } from '../failures.ts';
 import { targetOf, visibleRow } from '../rows.ts';
@@ -11,7 +12,6 @@ import { snapshotStatus } from '../status/status.ts';
 import { overrideStatus } from '../status/status-override.ts';
 import type { SnapshotRow } from '../tables.ts';
 import { unmanageSnapshot } from './manage/manage-snapshots.ts';
-import { beginSnapshotDelete } from './snapshots.ts';
 
 const admin = 'volume_extension:snapshot_admin_actions';
 const unmanaged = 'snapshot_extension:snapshot_unmanage';

@@ -2,7 +2,7 @@
 import { sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#core/api';
-import { findRows, updateRows } from '#core/state';
+import { updateRows } from '#core/state';
 import {
   callerOf,
   flagOf,
@@ -12,15 +12,14 @@ import {
   scoped,
   type VolumeCaller,
 } from '../caller.ts';
+import { beginSnapshotDelete, takeSnapshots } from '../changes/snapshots.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { asOfName, retainedInstant } from '../instants.ts';
 import { listRows, type Page } from '../listing.ts';
-import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
-import { findRow, newRowColumns, type Reader, targetOf, visibleRow } from '../rows.ts';
-import { beginRowOperation, type Requester } from '../status/operations.ts';
+import { targetOf, visibleRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
@@ -30,9 +29,6 @@ import { pageReply, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
-import { beginSnapshots } from '../workflows/snapshots.ts';
-import { refuseFrozen } from './frozen.ts';
-import { refuseWhileCloning } from './volumes.ts';
 
 const described = {
   ...fields.described,
@@ -169,12 +165,6 @@ async function refuseBusy(
   });
 }
 
-type SnapshotFields = Pick<
-  SnapshotRow,
-  'name' | 'description' | 'metadata_json' | 'group_snapshot_id' | 'scheduled'
->;
-
-/** Reserves the quota, inserts the rows and starts the operation. */
 async function createSnapshots(
   core: VolumeCore,
   transaction: Tx,
@@ -192,7 +182,7 @@ async function createSnapshots(
     metadata_json: JSON.stringify(spec.metadata ?? {}),
     group_snapshot_id: null,
   };
-  const rows: SnapshotRow[] = [];
+  const volumes: VolumeRow[] = [];
   let when = {};
   for (const id of [spec.volume_id ?? 'None', ...others]) {
     const volume = await visibleRow(transaction, request, 'volume', id);
@@ -200,92 +190,18 @@ async function createSnapshots(
     if (asOf !== undefined) when = { atMs: await retainedInstant(core, volume.id, asOf) };
     const named = { name: names.name, project_id: volume.project_id };
     await refuseTakenName(transaction, 'volume_snapshot', named, spec.metadata?.[uniqueName]);
-    rows.push(await writeSnapshot(core, transaction, request, volume, names));
+    volumes.push(volume);
   }
-  const operation_id = await beginSnapshots(core, transaction, request, { rows, ...when });
-  return rows.map((row) => ({ ...row, operation_id, operation_kind: 'snapshot.create' }));
-}
-
-/** Reserves the quota and inserts the row. The caller starts the operation. */
-export async function writeSnapshot(
-  core: VolumeCore,
-  transaction: Tx,
-  request: Requester,
-  volume: VolumeRow,
-  more: SnapshotFields,
-): Promise<SnapshotRow> {
-  await refuseFrozen(core, transaction);
-  refuseMirror(volume);
-  const row: SnapshotRow = {
-    id: core.newId(),
-    volume_id: volume.id,
-    project_id: volume.project_id,
-    user_id: callerOf(request).userId,
-    size_gib: volume.size_gib,
-    ...more,
-    ...newRowColumns(core.clock.nowUs(), 0),
-  };
-  const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row);
-  await reserveVolumeQuota(core, transaction, volume.project_id, row.id, amounts);
-  await transaction.insertInto('volume_snapshot').values(row).execute();
-  await recordVolumeUsage(core, transaction, 'snapshot', row.id);
-  return row;
-}
-
-export async function beginSnapshotDelete(
-  core: VolumeCore,
-  transaction: Tx,
-  request: Requester,
-  row: SnapshotRow,
-  force = false,
-): Promise<string> {
-  await refuseFrozen(core, transaction);
-  const deletable = ['available', 'error', 'error_deleting'].includes(snapshotStatus(row));
-  if (row.operation_id !== null || !(deletable || force))
-    throw volumeFailure('invalid-snapshot', {
-      why: 'Snapshot status must be available or error.',
-    });
-  await refuseWhileCloning(transaction, 'snapshot_id', row.id);
-  await refuseWhileRead(transaction, row);
-  await refuseWhileExported(transaction, row.volume_id, row.id);
-  if (row.group_snapshot_id !== null)
-    throw volumeFailure('invalid-snapshot', {
-      why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
-    });
-  return await beginRowOperation(core, transaction, request, {
-    table: 'volume_snapshot',
-    id: row.id,
-    kind: 'snapshot.delete',
-    input: { snapshotId: row.id, volumeId: row.volume_id },
-    projectId: row.project_id,
+  const { rows, operationId } = await takeSnapshots(core, transaction, request, {
+    volumes,
+    fields: names,
+    ...when,
   });
-}
-
-export async function refuseWhileExported(db: Reader, volumeId: string, id: string): Promise<void> {
-  const own = { volume_id: volumeId, export_snapshot: id };
-  const [exported] = await findRows(db, 'volume_attachment', own);
-  if (exported !== undefined)
-    throw volumeFailure('invalid-snapshot', {
-      why: `Snapshot ${id} is exported as ${exported.export_name}. Remove that export of volume ${volumeId} first.`,
-    });
-}
-
-/** A revert and a backup read the snapshot, but their operations hold only the volume's row. */
-async function refuseWhileRead(transaction: Tx, { id, volume_id }: SnapshotRow): Promise<void> {
-  const volume = await findRow(transaction, 'volume', volume_id);
-  if (volume === undefined || volume.operation_id === null) return;
-  const backup = await transaction
-    .selectFrom('volume_backup')
-    .select('id')
-    .where('volume_id', '=', volume_id)
-    .where('snapshot_id', '=', id)
-    .where('operation_id', '=', volume.operation_id)
-    .where('made', '=', 0)
-    .executeTakeFirst();
-  if (backup !== undefined || volume.operation_kind === 'volume.revert')
-    throw volumeFailure('invalid-snapshot', {
-      why: `Snapshot ${id} cannot be deleted during a revert or a backup of volume ${volume_id}. Retry when it has finished.`,
-    });
+  return rows.map((row) => ({
+    ...row,
+    operation_id: operationId,
+    operation_kind: 'snapshot.create',
+  }));
 }
 
 async function listSnapshots(core: VolumeCore, request: Request): Promise<Page<SnapshotRow>> {

@@ -17,6 +17,8 @@ import {
   scoped,
   type VolumeCaller,
 } from '../caller.ts';
+import { refuseWhileCloning } from '../changes/readiness.ts';
+import { beginSnapshotDelete } from '../changes/snapshots.ts';
 import type { Db, Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
@@ -27,14 +29,11 @@ import { beginRowOperation } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { TransferRow, VolumeRow } from '../tables.ts';
-import { deleteUndoPoints } from '../undo-points.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { refuseWriters } from '../writers.ts';
-import { beginSnapshotDelete } from './snapshots.ts';
-import { refuseWhileCloning } from './volumes.ts';
 
 const saltBytes = 4;
 const keyBytes = 8;
@@ -185,8 +184,6 @@ async function offer(
     await insertRows(transaction, 'volume_transfer', created);
     return created;
   });
-  // The recipient cannot see them, and must not get what a revert has removed.
-  await deleteUndoPoints(core, volumeId);
   return { row, key };
 }
 

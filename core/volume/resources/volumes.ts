@@ -1,5 +1,5 @@
 import { type ApiReply, closedObject, type Route, requestedSoftDeleteMs } from '#core/api';
-import { findRows, updateRows } from '#core/state';
+import { updateRows } from '#core/state';
 import {
   flagOf,
   listingRoutes,
@@ -8,20 +8,17 @@ import {
   scoped,
   type VolumeCaller,
 } from '../caller.ts';
+import { requestDelete } from '../changes/delete.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { withConnections } from '../status/connected.ts';
-import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { pageReply } from '../views.ts';
 import { type VolumeDetails, volumeDetailsOf } from '../volume-details.ts';
-import { refuseClients } from '../writers.ts';
-import { cancelDeferredDeletion, releaseDiscarded } from './discarded.ts';
-import { refuseFrozen } from './frozen.ts';
+import { findKeptUntilUs } from './discarded.ts';
 import { listVolumes } from './volume-list.ts';
 import { volumeDetail, volumeSummary, volumeView } from './volume-views.ts';
 
@@ -42,7 +39,12 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     return (await withConnections(core, [details]))[0] ?? details;
   };
   const detail = async (request: Request, row: VolumeRow): Promise<ApiReply> => ({
-    body: { volume: volumeDetail(core, request, await shown(row)) },
+    body: {
+      volume: {
+        ...volumeDetail(core, request, await shown(row)),
+        ...(await deadlineOf(core, row)),
+      },
+    },
   });
   const list = (full: boolean) => async (request: Request) =>
     pageReply(request, 'volumes', await listVolumes(core, request), (details) =>
@@ -99,119 +101,17 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const retiredMs = requestedSoftDeleteMs(request.query, (why) =>
           volumeFailure('refused', { why }),
         );
-        const isRestorable =
-          retiredMs !== undefined || (requested && core.settings.restorableMs > 0);
-        if (!force) await refuseClients(core, (await theVolume(request)).id, 'deleted');
-        const retained = await core.change(async (transaction) => {
-          const row = await theVolume(request, transaction);
-          const retainedVolume = await releaseDiscarded(transaction, row);
-          await beginDelete(core, transaction, request, retainedVolume.row, {
-            cascade,
-            force,
-            isRestorable,
-            retiredMs,
-          });
-          return retainedVolume.operationId;
-        });
-        if (retained !== undefined) await cancelDeferredDeletion(core, retained);
+        const how = { cascade, force, isRestorable: requested, retiredMs };
+        await requestDelete(core, request, (from) => theVolume(request, from), how);
         return { status: 202 };
       },
     }),
   ];
 }
 
-const deletable = new Set([
-  'available',
-  'error',
-  'error_restoring',
-  'error_deleting',
-  'error_extending',
-]);
-
-export async function beginDelete(
-  core: VolumeCore,
-  transaction: Tx,
-  request: Requester,
-  row: VolumeRow,
-  how: {
-    readonly cascade: boolean;
-    readonly force: boolean;
-    /** The deletion is deferred, and the volume can be restored until then. */
-    readonly isRestorable?: boolean;
-    /** Restorable for this long, and not counted against the quota meanwhile. */
-    readonly retiredMs?: number | undefined;
-  },
-): Promise<string> {
-  await refuseFrozen(core, transaction);
-  refuseMirror(row);
-  const details = await volumeDetailsOf(transaction, row);
-  refuseUnlessDeletable(details, how);
-  await refuseWhileCloning(transaction, 'source_volid', row.id);
-  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: row.id }, [
-    'id',
-    'operation_id',
-    'group_snapshot_id',
-  ]);
-  if (snapshots.length > 0 && !how.cascade)
-    throw volumeFailure('invalid-volume', {
-      why: `Volume still has ${snapshots.length} dependent snapshots.`,
-    });
-  for (const { id } of snapshots) await refuseWhileCloning(transaction, 'snapshot_id', id);
-  if (snapshots.some((snapshot) => snapshot.operation_id !== null))
-    throw volumeFailure('invalid-volume', {
-      why: 'Volume status must be available or error or error_restoring or error_extending or error_managing and must not have snapshots that an operation works on.',
-    });
-  const { retiredMs } = how;
-  if (retiredMs !== undefined)
-    await core.quotas.setAside(transaction, row.id, core.settings.retiredQuotaMultiple);
-  const kind = how.isRestorable === true ? 'volume.discard' : 'volume.delete';
-  return await beginRowOperation(core, transaction, request, {
-    table: 'volume',
-    id: row.id,
-    kind,
-    input: {
-      volumeId: row.id,
-      cascade: how.cascade,
-      ...(how.force && { force: true }),
-      ...(retiredMs === undefined ? {} : { retiredMs }),
-    },
-    projectId: row.project_id,
-  });
-}
-
-/** Refuses while a volume is being created from this source. */
-export async function refuseWhileCloning(
-  transaction: Pick<Tx, 'selectFrom'>,
-  column: 'source_volid' | 'snapshot_id',
-  id: string,
-): Promise<void> {
-  const copy = await transaction
-    .selectFrom('volume')
-    .select('id')
-    .where(column, '=', id)
-    .where('made', '=', 0)
-    .where('operation_id', 'is not', null)
-    .executeTakeFirst();
-  if (copy !== undefined)
-    throw volumeFailure('invalid-volume', {
-      why: `Volume ${copy.id} is being created from ${id}. Retry when it is available.`,
-    });
-}
-
-function refuseUnlessDeletable(details: VolumeDetails, how: { readonly force: boolean }): void {
-  const { row, status } = details;
-  if (row.group_id !== null)
-    throw volumeFailure('invalid-volume', {
-      why: `Volume cannot be deleted while in group ${row.group_id}. Remove it from the group first.`,
-    });
-  if (details.attachments.length > 0 && !how.force)
-    throw volumeFailure('invalid-volume', {
-      why: `Volume ${row.id} is still attached, detach volume first.`,
-    });
-  if (row.operation_id === null && (how.force || deletable.has(status))) return;
-  throw volumeFailure('invalid-volume', {
-    why: 'Volume status must be available or error or error_restoring or error_extending or error_managing and must not be migrating, attached, belong to a group, have snapshots, awaiting a transfer, or be disassociated from snapshots after volume transfer.',
-  });
+async function deadlineOf(core: VolumeCore, row: VolumeRow) {
+  const untilUs = await findKeptUntilUs(core, row);
+  return untilUs === undefined ? {} : { 'pileus:restorable_until': fields.timeOf(untilUs) };
 }
 
 async function allVolumes(core: VolumeCore, request: Request): Promise<readonly VolumeDetails[]> {

@@ -8,13 +8,10 @@
 
 import { isFailure, type StepOutcome, startJob, type Undo } from '#common';
 import { findRows, updateRows } from '#core/state';
+import { beginSnapshotDelete, takeSnapshots } from '../changes/snapshots.ts';
 import type { Tx, VolumeCore } from '../core.ts';
-import { recordSnapshot } from '../operator/adoption.ts';
-import { refuseChanging } from '../operator/changes.ts';
-import { operatorUser } from '../operator/parts.ts';
-import { beginSnapshotDelete, writeSnapshot } from '../resources/snapshots.ts';
 import { findRow } from '../rows.ts';
-import { beginRowOperation, type Requester } from '../status/operations.ts';
+import type { Requester } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { ScheduleRow, SnapshotRow, VolumeRow } from '../tables.ts';
 import { isMissed, nextDueUs, planPruning } from './schedule.ts';
@@ -149,7 +146,7 @@ async function advance(core: VolumeCore, scene: Scene): Promise<readonly Snapsho
     await beginSnapshotDelete(core, transaction, by, unmade);
     await save(retryOf(row, nowUs, unmade.failure));
   } else if (unmade !== undefined || row.due_at_us <= nowUs) {
-    if (unmade === undefined) await beginSnapshot(core, scene);
+    if (unmade === undefined) await beginScheduled(core, scene);
     await save({ visit_at_us: nowUs + secondUs });
   } else {
     await save({ visit_at_us: Math.min(row.due_at_us, nowUs + pauseUsMax), failure: null });
@@ -190,22 +187,12 @@ async function newName({ transaction, volume, nowUs }: Scene): Promise<string> {
   return name;
 }
 
-async function beginSnapshot(core: VolumeCore, scene: Scene): Promise<void> {
-  const { transaction, row, volume, by, nowUs } = scene;
-  await refuseChanging(transaction, volume);
+async function beginScheduled(core: VolumeCore, scene: Scene): Promise<void> {
+  const { transaction, row, volume, by } = scene;
   await checkQuota(core, transaction, { volume, userId: row.user_id });
+  const fields = { description: null, metadata_json: '{}', group_snapshot_id: null, scheduled: 1 };
   const name = await newName(scene);
-  let id = core.newId();
-  if (row.user_id === operatorUser) {
-    const own = { id, name, size_gib: volume.size_gib, created_at_us: nowUs, made: 0 };
-    await recordSnapshot(core, transaction, volume, { ...own, scheduled: 1 });
-  } else {
-    const fields = { name, description: null, metadata_json: '{}', group_snapshot_id: null };
-    ({ id } = await writeSnapshot(core, transaction, by, volume, { ...fields, scheduled: 1 }));
-  }
-  const input = { snapshotId: id, volumeId: volume.id, name };
-  const start = { id, kind: 'snapshot.create', input, projectId: volume.project_id };
-  await beginRowOperation(core, transaction, by, { ...start, table: 'volume_snapshot' });
+  await takeSnapshots(core, transaction, by, { volumes: [volume], fields: { ...fields, name } });
 }
 
 /** Decides again in the transaction that deletes. A snapshot in use waits for a later visit. */

@@ -150,7 +150,7 @@ test.each([
     extend: () => operator.extend(id, 2 ** 31),
     revert: () => operator.revert(id, { atMs: 0 }),
     createSnapshot: () => operator.createSnapshots([id]),
-    delete: () => operator.delete(id, false),
+    delete: () => operator.delete(id, { cascade: false, now: true }),
   };
   const failing = fail(call);
   await expect(commands[command]()).rejects.toThrow(

@@ -3,13 +3,12 @@ import Type from 'typebox';
 import { declareWorkflow, rerunLater, unlessMissing, type Workflow } from '#core/operations';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import type { VolumeCore } from '../core.ts';
-import { operatorUser } from '../operator/parts.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { type Reader, requireType, touchRow } from '../rows.ts';
 import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { limitUndoPoints, revertWithUndo } from '../undo-points.ts';
+import { revertWithUndo } from '../undo-points.ts';
 import { reconnectMounts } from '../writers.ts';
 import { requireVolumeRow } from './create-volume.ts';
 
@@ -94,7 +93,6 @@ function revertWorkflow(core: VolumeCore): Workflow {
         run: async ({ input, operation }) => {
           const to = 'atMs' in input ? { atMs: input.atMs } : { snapshot: input.snapshotId };
           await revertWithUndo(core, input.volumeId, to, operation.id);
-          if (operation.userId !== operatorUser) await limitUndoPoints(core, input.volumeId);
           return undefined;
         },
       },

@@ -1,5 +1,6 @@
 /** Deletes a volume, at once or after a period in which it can be restored. */
 import Type, { type Static } from 'typebox';
+import { Value } from 'typebox/value';
 import { Failure, isFailure, waitMsUntil } from '#common';
 import {
   declareWorkflow,
@@ -110,11 +111,23 @@ function deleteWorkflow(core: VolumeCore): Workflow {
   });
 }
 
+const discarding = Type.Object({ ...deletion.properties, retiredMs: Type.Optional(Type.Number()) });
+
+/** The deadline of a deferred deletion. Up to 0.7, only that of a retired volume was stored. */
+export function keptUntilUs(
+  { settings }: VolumeCore,
+  { createdAtUs }: Operation,
+  input: unknown,
+): number {
+  const storedMs = Value.Check(discarding, input) ? input.retiredMs : undefined;
+  return createdAtUs + (storedMs ?? settings.restorableMs) * 1000;
+}
+
 /** A deferred deletion, which can be cancelled until its deadline. */
 function discardWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.discard',
-    input: Type.Object({ ...deletion.properties, retiredMs: Type.Optional(Type.Number()) }),
+    input: discarding,
     pointOfNoReturn: 'remove',
     steps: [
       {
@@ -122,9 +135,8 @@ function discardWorkflow(core: VolumeCore): Workflow {
         timeoutMs: minuteMs,
         retriesMax: 10,
         run: async ({ input, operation }) => {
-          const { volumeId, retiredMs } = input;
-          const keptUs = (retiredMs ?? core.settings.restorableMs) * 1000;
-          const leftMs = keptUs === 0 ? 0 : waitMsUntil(core.clock, operation.createdAtUs + keptUs);
+          const { volumeId } = input;
+          const leftMs = waitMsUntil(core.clock, keptUntilUs(core, operation, input));
           if (leftMs > 0) return { againAfterMs: leftMs };
           if (await isBeingCopied(core, volumeId)) return rerunLater(operation, core.clock);
           if (input.force !== true) await refuseClients(core, volumeId, 'deleted');

@@ -4,6 +4,7 @@ import { declareWorkflow, type Workflow } from '#core/operations';
 import type { VolumeCore } from '../core.ts';
 import { ownAddress } from '../exports/export-rows.ts';
 import { finishRowOperation } from '../status/operations.ts';
+import { deleteUndoPoints } from '../undo-points.ts';
 import { ignoreMissingResource } from './missing.ts';
 
 export function transferWorkflow(core: VolumeCore): Workflow {
@@ -22,6 +23,8 @@ export function transferWorkflow(core: VolumeCore): Workflow {
         timeoutMs: 60_000,
         retriesMax: 10,
         run: async ({ input: { volumeId, project, keptSinceUs } }) => {
+          // The recipient must not get what a revert has removed.
+          await ignoreMissingResource(() => deleteUndoPoints(core, volumeId));
           // The previous owner may have passed on the address that `pileus volume show` printed.
           await ignoreMissingResource(() => core.engine.detach(volumeId, ownAddress.id));
           await ignoreMissingResource(() => core.engine.change(volumeId, { project, keptSinceUs }));

@@ -174,6 +174,10 @@ export const undoPointsOf = async (id: string): Promise<readonly UndoPoint[]> =>
   (await callVolumeApi<{ undo_points: readonly UndoPoint[] }>(`/volumes/${id}/undo-points`))
     .undo_points;
 
+export async function deleteUndoPoint(volumeId: string, id: string): Promise<void> {
+  await callVolumeApi(`/volumes/${volumeId}/undo-points/${id}`, { method: 'DELETE' });
+}
+
 export interface Schedule {
   /** As in `hourly=24,daily=7`. */
   readonly keep: string;

@@ -4,6 +4,7 @@ import { useMemo } from 'preact/hooks';
 import { type Backup, backups, restoreBackup } from '../../api/volumes/backups.ts';
 import {
   beginVolume,
+  deleteUndoPoint,
   revertTo,
   type Snapshot,
   snapshots,
@@ -16,7 +17,12 @@ import { Button } from '../../components/button.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, localTime, useFields } from '../../components/fields.tsx';
-import { confirmAction, FormDialog, namingAction } from '../../components/form.tsx';
+import {
+  confirmAction,
+  confirmedDelete,
+  FormDialog,
+  namingAction,
+} from '../../components/form.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Card, Empty } from '../../components/layout.tsx';
 import { displayName, Name } from '../../components/name.tsx';
@@ -84,7 +90,16 @@ export function Timeline({ volume, since }: TimelineProps) {
       run: () => confirmAction(words.undo, text, () => revertTo(volume.id, { undo_point_id: id })),
     };
     const detail = words.keptUntil(formatDateTime(expires_at));
-    const point = { id, name: words.beforeRevert, status: 'available', actions: [undo] };
+    const remove = confirmedDelete(words.beforeRevert, w.irreversible, async () => {
+      await deleteUndoPoint(volume.id, id);
+      await undoSource.refresh();
+    });
+    const point = {
+      id,
+      name: words.beforeRevert,
+      status: 'available',
+      actions: [undo, { ...remove, isInline: false }],
+    };
     points.push({ ...point, detail, kind: 'snapshot', time });
   }
   for (const row of useCollection(backups)?.filter(isOwn) ?? []) {

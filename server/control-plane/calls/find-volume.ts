@@ -4,10 +4,15 @@ import type { LocalImages } from '#cloud/image';
 import type { ProcessContext } from '#common';
 import { assert, Failure } from '#common';
 import { findOnlyMatch } from '#common/input/only-match';
-import type { VolumeSummary } from '#core/control/calls/call-results';
+import type { DeletedVolumeSummary, VolumeSummary } from '#core/control/calls/call-results';
 import type { AdminCredentials, Identity } from '#core/identity';
 import { unlessMissing } from '#core/operations';
-import { keptBytesOf, type OperatorVolume, type OperatorVolumes } from '#core/volume';
+import {
+  type DeletedVolume,
+  keptBytesOf,
+  type OperatorVolume,
+  type OperatorVolumes,
+} from '#core/volume';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
@@ -26,27 +31,74 @@ export async function checkNameFree(
   );
 }
 
+/** Which volumes a name may mean. A deleted one is found only while it can be undeleted. */
+type Among = 'present' | 'deleted' | 'any';
+
 export async function findVolume(
   parts: VolumeCallParts,
   idOrName: string,
+  among: Among = 'present',
 ): Promise<OperatorVolume> {
-  const { found, name } = await findMatches(parts, idOrName);
-  const volume = findOnlyMatch(found, {
-    kind: 'volume',
-    idOrName: name,
-    describe: ({ state }) => state,
-  });
+  const { found, name } = await findMatches(parts, idOrName, among);
+  const volume = findOnlyMatch(found, { kind: 'volume', idOrName: name, describe });
   if (volume !== undefined) return volume;
-  const message = `There is no volume ${idOrName}. List the volumes with pileus volume list, and name those of other projects by ID or as PROJECT:NAME`;
-  throw new Failure('missing', 'no-such-volume', message);
+  const [deleted] =
+    among === 'present' ? (await findMatches(parts, idOrName, 'deleted')).found : [];
+  const [what, option] = among === 'deleted' ? ['deleted volume', ' --deleted'] : ['volume', ''];
+  const remedy = deleted
+    ? `It was deleted. To bring it back, run: pileus volume undelete ${deleted.id}`
+    : `List the ${what}s with pileus volume list${option}, and name those of other projects by ID or as PROJECT:NAME`;
+  throw new Failure('missing', 'no-such-volume', `There is no ${what} ${idOrName}. ${remedy}`);
 }
 
-async function findMatches({ records, identity }: VolumeCallParts, reference: string) {
-  const found = await records.find(reference);
+const describe = (volume: OperatorVolume | DeletedVolume): string =>
+  'keptUntilUs' in volume ? `deleted, kept until ${isoOf(volume.keptUntilUs)}` : volume.state;
+
+export const isoOf = (us: number): string => new Date(Math.floor(us / 1000)).toISOString();
+
+async function findMatches(parts: VolumeCallParts, reference: string, among: Among) {
+  const found = await findIn(parts, { idOrName: reference, among });
   const [, project, name = ''] = /^([^:]+):(.+)$/s.exec(reference) ?? [];
   if (found.length > 0 || project === undefined) return { found, name: reference };
-  const owner = await identity.operator.find('project', project);
-  return { found: owner === undefined ? [] : await records.find(name, owner.id), name };
+  const owner = (await parts.identity.operator.find('project', project))?.id;
+  return { found: owner ? await findIn(parts, { idOrName: name, among, owner }) : [], name };
+}
+
+async function findIn(
+  parts: VolumeCallParts,
+  { idOrName, among, owner }: { idOrName: string; among: Among; owner?: string },
+): Promise<OperatorVolume[]> {
+  const present = among === 'deleted' ? [] : await parts.records.find(idOrName, owner);
+  if (among === 'present') return present;
+  const projectId = owner ?? (await adminProjectOf(parts));
+  const deleted = await parts.records.deleted(idOrName);
+  return [
+    ...present,
+    ...deleted.filter((one) => one.id === idOrName || one.projectId === projectId),
+  ];
+}
+
+/** The admin project first, then by project and name, with `web2` before `web10`. */
+export async function inListOrder<Row extends VolumeSummary>(
+  parts: VolumeCallParts,
+  rows: readonly Row[],
+): Promise<Row[]> {
+  const admin = await adminProjectOf(parts);
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  return rows.toSorted(
+    (one, other) =>
+      Number(other.project_id === admin) - Number(one.project_id === admin) ||
+      compare(one.project, other.project) ||
+      compare(one.name, other.name),
+  );
+}
+
+export async function deletedRowsOf(
+  parts: VolumeCallParts,
+  volumes: readonly DeletedVolume[],
+): Promise<DeletedVolumeSummary[]> {
+  const rows = await listRowsOf(parts, volumes);
+  return rows.map((row, at) => ({ ...row, kept_until: isoOf(volumes[at]?.keptUntilUs ?? 0) }));
 }
 
 /** The rows of `volume list`. */
@@ -54,13 +106,14 @@ export async function listRowsOf(
   { gateway, identity }: VolumeCallParts,
   volumes: readonly OperatorVolume[],
 ): Promise<VolumeSummary[]> {
+  if (volumes.length === 0) return [];
   const reports = await gateway.volumes.report(volumes.map(({ id }) => id));
   const reportOf = new Map(reports.volumes.map((report) => [report.id, report]));
   const names = new Map<string, string | undefined>();
   for (const id of new Set(volumes.map(({ projectId }) => projectId)))
     names.set(id, (await identity.findOwner({ id }))?.name);
-  return volumes.map(({ id, name, sizeBytes: size, projectId, state }) => {
-    const { space, deletedParents = [] } = reportOf.get(id) ?? {};
+  return volumes.map(({ id, name, sizeBytes: rounded, projectId, state }) => {
+    const { space, deletedParents = [], sizeBytes: size = rounded } = reportOf.get(id) ?? {};
     const keptBytes = keptBytesOf({ deletedParents });
     const kept = keptBytes > 0 && { deleted_parent_bytes: keptBytes };
     const used = space && { used: space.liveBytes, snapshot_bytes: space.pinnedBytes };
@@ -90,7 +143,7 @@ export async function volumeSummaryOf(
     ...(schedule && { schedule }),
     size: info.sizeBytes,
     ...(info.shares === true ? { shares: true } : {}),
-    created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
+    created: isoOf(info.createdUs),
     durability: info.durability,
     ...(info.holder === undefined ? {} : { holder: info.holder }),
     ...(isOwn && { nbd: local, ...(await parts.records.addressOf(id)) }),

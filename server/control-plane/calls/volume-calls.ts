@@ -7,7 +7,9 @@ import { type SourceParts, withSource } from '../volumes/volume-sources.ts';
 import {
   adminProjectOf,
   checkNameFree,
+  deletedRowsOf,
   findVolume,
+  inListOrder,
   listRowsOf,
   ownerOf,
   recordNew,
@@ -21,6 +23,7 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
   return {
     'volume-create': async (request, report) => {
       const project = await ownerOf(parts, request.project);
+      await parts.records.refuseCreation();
       await checkNameFree(parts, request.name, project);
       const { size, encrypt, retentionS, durability, snapshots } = request;
       const schedule = parts.records.prepareSchedule(snapshots);
@@ -44,14 +47,15 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
       const projectId = projects && project === undefined ? undefined : await one();
       const scope = async () => (projectId ? [projectId] : await parts.identity.projectIds());
       const withDisks = rootDisks ? await scope() : [];
-      return await listRowsOf(parts, await parts.records.list({ projectId, withDisks }));
+      const rows = await listRowsOf(parts, await parts.records.list({ projectId, withDisks }));
+      return await inListOrder(parts, rows);
     },
     'tenant-volume-list': async ({ project, names }) =>
       await listSettings(parts, await projectIdOf(parts, project), names),
     'volume-adopt': ({ volume }) => parts.records.adoptRestored(volume),
     'volume-show': ({ volume }) => volumeSummaryOf(parts, volume),
-    'volume-delete': async ({ volume, cascade = false, project }) => {
-      const { id, projectId, state } = await findVolume(parts, volume);
+    'volume-delete': async ({ volume, cascade = false, project, now = false }) => {
+      const { id, projectId, state } = await findVolume(parts, volume, now ? 'any' : 'present');
       // A script that deletes whatever is listed must not reach the tenants.
       if (projectId !== (await (project ? projectIdOf(parts, project) : adminProjectOf(parts)))) {
         const message = `Volume ${id} belongs to another project. To delete it, add --project ${projectId}`;
@@ -61,7 +65,20 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
         const message = `Volume ${id} is a server's disk. Delete the server instead`;
         throw new Failure('conflict', 'volume-in-use', message);
       }
-      await parts.records.delete(id, cascade);
+      await parts.records.delete(id, { cascade, now });
+      return (await deletedRowsOf(parts, await parts.records.deleted(id)))[0];
+    },
+    'volume-deleted-list': async ({ project }) => {
+      const owner = project && (await projectIdOf(parts, project));
+      const all = (await parts.records.deleted()).filter(
+        (one) => !owner || one.projectId === owner,
+      );
+      return await inListOrder(parts, await deletedRowsOf(parts, all));
+    },
+    'volume-undelete': async ({ volume }) => {
+      const { id } = await findVolume(parts, volume, 'deleted');
+      await parts.records.undelete(id);
+      return await volumeSummaryOf(parts, id);
     },
     ...volumePointCalls(parts),
   };

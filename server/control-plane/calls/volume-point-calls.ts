@@ -9,6 +9,7 @@ import type { Progress } from '#wire/operator/protocol';
 import {
   checkNameFree,
   findVolume,
+  isoOf,
   ownerOf,
   recordNew,
   type VolumeCallParts,
@@ -18,7 +19,10 @@ import { volumeBackupCalls } from './volume-backup-calls.ts';
 
 export function volumePointCalls(
   parts: VolumeCallParts,
-): Omit<Handlers<'volume-'>, `volume-${'adopt' | 'create' | 'list' | 'show' | 'delete'}`> {
+): Omit<
+  Handlers<'volume-'>,
+  `volume-${'adopt' | 'create' | 'list' | 'show' | 'delete' | 'deleted-list' | 'undelete'}`
+> {
   const { records } = parts;
   const { volumes } = parts.gateway;
   const pointOf = async (id: string, { snapshot, atMs }: { snapshot?: string; atMs?: number }) => {
@@ -51,6 +55,7 @@ export function volumePointCalls(
     ),
     'volume-clone': on(async ({ id }, request) => {
       const { name, size } = request;
+      await records.refuseCreation(id);
       const project = await ownerOf(parts, request.project);
       await checkNameFree(parts, name, project);
       const created = await volumes.create({
@@ -95,8 +100,6 @@ export function volumePointCalls(
     ...volumeBackupCalls(parts),
   };
 }
-
-const isoOf = (us: number): string => new Date(Math.floor(us / 1000)).toISOString();
 
 async function revert(
   parts: VolumeCallParts,

@@ -54,6 +54,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
     policies: ['volume'],
     calls: [
       ...named('volume', 'create', 'list', 'show', 'delete', 'clone', 'revert', 'extend', 'set'),
+      ...named('volume', 'deleted-list', 'undelete'),
       ...named('volume', 'snapshot', 'snapshots', 'snapshot-delete', 'backup', 'restore'),
       ...named('volume', 'backup-list', 'backup-verify', 'backup-delete', 'backup-prune'),
       ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt', 'clear-export-list'),

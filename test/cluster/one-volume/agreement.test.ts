@@ -3,8 +3,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Random, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
+import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { OpenStackSession } from '../../end-to-end/openstack-session.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { LoopbackMember } from '../../support/loopback-member.ts';
 import { gib, openInterfaces, type VolumeInterface, type VolumeView } from './interfaces.ts';
@@ -114,4 +116,53 @@ test('the command deletes no exported volume, although no client is connected', 
     await machine.call('volume-detach', { volume, attachment: how.id });
   }
   await machine.call('volume-delete', { volume });
+});
+
+test('a deleted volume comes back with its data and snapshots, unless it was freed', async () => {
+  const machine = new LoopbackMember(cloud);
+  const { id, nbd = '' } = await machine.call('volume-create', { name: 'oops', size: 2 ** 20 });
+  await withNbd(nbd, (disk) => disk.write(0, Buffer.alloc(4096, 7)));
+  await machine.call('volume-snapshot', { volume: id, name: 'good' });
+  await expect(machine.call('volume-delete', { volume: id })).rejects.toThrow('add --cascade');
+  const printed = await cloud.pileus(['volume', 'delete', 'oops', '--cascade']);
+  expect(printed).toContain(`volume undelete ${id}`);
+  expect(await cloud.pileus(['volume', 'list', '--deleted'])).toMatch(/^oops +admin +1 MiB .*Z /m);
+  await expect(machine.call('volume-show', { volume: 'oops' })).rejects.toThrow('It was deleted');
+  await cloud.pileus(['volume', 'undelete', 'oops']);
+  expect(await withNbd(nbd, (disk) => disk.read(0, 4096))).toEqual(Buffer.alloc(4096, 7));
+  expect(await machine.call('volume-snapshots', { volume: id })).toMatchObject([{ name: 'good' }]);
+
+  await machine.call('volume-delete', { volume: id, cascade: true });
+  await machine.call('volume-create', { name: 'oops', size: 2 ** 20 });
+  await expect(machine.call('volume-delete', { volume: 'oops', now: true })).rejects.toThrow(
+    withCode('volume-name-ambiguous'),
+  );
+  await machine.call('volume-delete', { volume: id, now: true });
+  await expect(machine.call('volume-undelete', { volume: id })).rejects.toThrow(
+    withCode('no-such-volume'),
+  );
+});
+
+test('the list is in the order of names, and of the numbers in them', async () => {
+  const machine = new LoopbackMember(cloud);
+  const names = ['Web1', 'web2', 'WEB3', 'web10', 'web11'];
+  for (const name of names.toReversed()) await machine.call('volume-create', { name, size: 4096 });
+  const listed = (await machine.call('volume-list')).map(({ name }) => name);
+  expect(listed.filter((name) => names.includes(name))).toEqual(names);
+});
+
+test('a frozen backend refuses the same changes through every interface', async () => {
+  const machine = new LoopbackMember(cloud);
+  const { id } = await machine.call('volume-create', { name: 'frozen', size: gib });
+  const session = await OpenStackSession.open(cloud.info.endpoints.identity, cloud.info.admin);
+  const { services } = await session.call('GET', 'volumev3/os-services?binary=cinder-volume');
+  await session.call('PUT', 'volumev3/os-services/freeze', { host: services[0].host });
+  for (const through of await openInterfaces(cloud))
+    for (const refused of [
+      () => through.create('new', gib),
+      () => through.clone(id, 'new'),
+      () => through.snapshot(id, 'new'),
+      () => through.delete(id),
+    ])
+      await expect(refused(), through.name).rejects.toThrow('frozen storage');
 });

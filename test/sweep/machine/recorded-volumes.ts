@@ -80,7 +80,7 @@ export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudV
         await cloud.operator('volume-release', { volume: name });
         for (const { id } of await api.records.attachments(await idOf(name)))
           await cloud.operator('volume-detach', { volume: name, attachment: id });
-        await cloud.operator('volume-delete', { volume: name, cascade: true });
+        await cloud.operator('volume-delete', { volume: name, cascade: true, now: true });
       }
       await api.settled();
     },

@@ -63,7 +63,7 @@ const snapshotting: Step = async (scene) => {
     await calling('volume-snapshot', { name: 'new' })(scene);
 };
 const old = { snapshot: 'old' };
-const deleting = recorded(whole, calling('volume-delete', { cascade: true }));
+const deleting = recorded(whole, calling('volume-delete', { cascade: true, now: true }));
 const hourly = calling('volume-set', { snapshots: 'hourly=1' });
 
 /** It shows the content of the scheduled snapshots. */
@@ -95,6 +95,8 @@ export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryClou
       counted: { ...deleting, job: 'keptData' },
     },
   },
+  'volume-deleted-list': readsOnly,
+  'volume-undelete': { exempt: "It is Cinder's action restore, which only changes rows." },
   'volume-snapshot': recorded(['snapshot new', ...source], snapshotting),
   'volume-snapshot-delete': recorded(
     ['snapshot old', ...source],

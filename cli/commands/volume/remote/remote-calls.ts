@@ -12,6 +12,7 @@ import type {
 } from '#core/control/calls/call-table';
 import type { CallOptions } from '#server/operator/client';
 import { credentialsIn } from '../../../servers/credentials.ts';
+import { deletionCalls } from './deletion-calls.ts';
 import { exportCalls } from './export-calls.ts';
 import { RemoteVolumes } from './remote-volumes.ts';
 import { snapshotCalls } from './snapshot-calls.ts';
@@ -29,7 +30,7 @@ export type RemoteCalls = {
   };
 };
 
-const calls: RemoteCalls = { ...volumeCalls, ...snapshotCalls, ...exportCalls };
+const calls: RemoteCalls = { ...volumeCalls, ...deletionCalls, ...snapshotCalls, ...exportCalls };
 const logIn = onceSuccessful(async () => RemoteVolumes.open(await credentialsIn(process.env)));
 
 /** Where an argument's name differs from its option. */

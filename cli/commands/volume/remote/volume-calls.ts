@@ -1,4 +1,4 @@
-/** Creates, lists, changes and deletes volumes through the volume API. */
+/** Creates, lists and changes volumes through the volume API. */
 import { Failure } from '#common/failure';
 import { gib } from '#common/volume-client/volume-api';
 import { withAddress } from './export-calls.ts';
@@ -50,20 +50,6 @@ export const volumeCalls: RemoteCalls = {
     },
   },
   'volume-show': { takes: ['volume'], run: (cloud, { volume }) => cloud.summaryOf(volume) },
-  'volume-delete': {
-    takes: ['volume', 'cascade', 'project'],
-    async run(cloud, { volume, cascade = false, project }) {
-      cloud.requireOwnProject(project);
-      const { id, 'os-vol-tenant-attr:tenant_id': owner } = await cloud.get(volume);
-      // An administrator's script that deletes by ID must not reach the tenants.
-      if (owner !== cloud.session.project.id) {
-        const message = `Volume ${id} belongs to the project ${owner}. To delete it, load an openrc of that project`;
-        throw new Failure('denied', 'other-project', message);
-      }
-      const path = `volumes/${id}?restorable=true&cascade=${cascade}`;
-      await cloud.change(id, () => cloud.api.send('DELETE', path));
-    },
-  },
   'volume-extend': {
     takes: ['volume', 'size'],
     async run(cloud, { volume, size }) {

@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import { unlessMissing } from '#core/operations';
+import { requestDelete } from '../../changes/delete.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -9,7 +10,6 @@ import { setOperationColumns, visibleRow } from '../../rows.ts';
 import { overrideStatus, parseStatusOverride } from '../../status/status-override.ts';
 import { unmanage } from '../manage/manage-volumes.ts';
 import { poolOf } from '../volume-views.ts';
-import { beginDelete } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 const actions = 'volume_extension:volume_admin_actions';
@@ -47,10 +47,12 @@ export function adminActions(core: VolumeCore): readonly Action[] {
       policy: `${actions}:force_delete`,
       body: Type.Unknown(),
       run: async (request, volume) => {
-        await core.change(async (transaction) => {
-          const row = await visibleRow(transaction, request, 'volume', volume.id);
-          await beginDelete(core, transaction, request, row, { cascade: true, force: true });
-        });
+        await requestDelete(
+          core,
+          request,
+          (from) => visibleRow(from, request, 'volume', volume.id),
+          { cascade: true, force: true },
+        );
         return accepted;
       },
     }),

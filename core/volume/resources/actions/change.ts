@@ -2,21 +2,18 @@
 
 import Type from 'typebox';
 import { parseIsoTime } from '#common';
-import { flagOf, parameter, type Request } from '../../caller.ts';
-import type { VolumeCore } from '../../core.ts';
+import { flagOf, type Request } from '../../caller.ts';
+import { beginExtend } from '../../changes/extend.ts';
+import { requestRevert } from '../../changes/revert.ts';
+import type { Db, Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { beginRevertTo } from '../../operator/changes.ts';
-import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { touchRow, visibleRow } from '../../rows.ts';
-import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
+import type { VolumeRow } from '../../tables.ts';
 import { listUndoPoints } from '../../undo-points.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
-import { typeNameOf } from '../../workflows/change-volume.ts';
-import { refuseClients } from '../../writers.ts';
 import { restoreVolume } from '../discarded.ts';
-import { refuseWhileCloning } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 export function changeActions(core: VolumeCore): readonly Action[] {
@@ -26,7 +23,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       policy: 'volume:extend',
       body: Type.Object({ new_size: fields.sizeGib }),
       run: async (request, volume, { new_size: size }) => {
-        await beginExtend(core, request, volume.id, fields.gibOf(size));
+        await extend(core, request, volume.id, fields.gibOf(size));
         return accepted;
       },
     }),
@@ -35,8 +32,8 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       policy: 'volume:revert_to_snapshot',
       since: 40,
       body: Type.Object({ snapshot_id: fields.uuid }),
-      run: async (request, _volume, { snapshot_id: snapshotId }) => {
-        await beginRevert(core, request, snapshotId);
+      run: async (request, { id }, { snapshot_id: snapshotId }) => {
+        await revertToLatest(core, request, id, snapshotId);
         return accepted;
       },
     }),
@@ -49,7 +46,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
         undo_point_id: Type.Optional(Type.String({ maxLength: 64 })),
       }),
       run: async (request, { id }, point) => {
-        await beginAnyRevert(core, request, id, point);
+        await revertToAny(core, request, id, point);
         return accepted;
       },
     }),
@@ -102,7 +99,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
   ];
 }
 
-async function beginExtend(
+async function extend(
   core: VolumeCore,
   request: Request,
   volumeId: string,
@@ -126,26 +123,18 @@ async function beginExtend(
       throw volumeFailure('invalid-input', {
         why: `New size for extend must be greater than current size. (current: ${fromGib}, extended: ${toGib}).`,
       });
-    // The volume would outgrow its pending clone.
-    await refuseWhileCloning(transaction, 'source_volid', volumeId);
-    await refuseTooLarge(core, volume.project_id, toGib, transaction);
-    const amounts = volumeAmounts(await typeNameOf(transaction, volume.type_id), toGib);
-    await reserveVolumeQuota(core, transaction, volume.project_id, volumeId, amounts);
-    await beginRowOperation(core, transaction, request, {
-      table: 'volume',
-      id: volumeId,
-      kind: 'volume.extend',
-      input: { volumeId, fromGib, toGib },
-      projectId: volume.project_id,
-    });
+    await beginExtend(core, transaction, request, { volume, toBytes: toGib * 2 ** 30 });
   });
 }
 
-async function beginRevert(core: VolumeCore, request: Request, snapshotId: string): Promise<void> {
-  const volumeId = parameter(request, 'volume_id');
-  await refuseClients(core, volumeId, 'reverted');
-  await core.change(async (transaction) => {
-    const volume = await visibleRow(transaction, request, 'volume', volumeId);
+/** Cinder's own action accepts less than `pileus-revert`. */
+async function revertToLatest(
+  core: VolumeCore,
+  request: Request,
+  volumeId: string,
+  snapshotId: string,
+): Promise<void> {
+  const check = async (transaction: Tx, volume: VolumeRow) => {
     const latest = await transaction
       .selectFrom('volume_snapshot')
       .selectAll()
@@ -169,18 +158,12 @@ async function beginRevert(core: VolumeCore, request: Request, snapshotId: strin
       throw volumeFailure('refused-conflict', {
         why: `Can't revert volume ${volumeId}: volume and snapshot must be available.`,
       });
-    await beginRowOperation(core, transaction, request, {
-      table: 'volume',
-      id: volumeId,
-      kind: 'volume.revert',
-      input: { volumeId, snapshotId },
-      projectId: volume.project_id,
-    });
-  });
+  };
+  const find = (from: Db | Tx) => visibleRow(from, request, 'volume', volumeId);
+  await requestRevert(core, request, { to: { snapshot: snapshotId }, find, check });
 }
 
-/** By the rules of `pileus volume revert`: exports and later snapshots stay. */
-async function beginAnyRevert(
+async function revertToAny(
   core: VolumeCore,
   request: Request,
   id: string,
@@ -196,14 +179,10 @@ async function beginAnyRevert(
     throw refused(
       `Volume ${id} has no undo point ${undo}, or it has expired. List them with GET /volumes/${id}/undo-points.`,
     );
-  await refuseClients(core, id, 'reverted');
-  await core.change(async (transaction) => {
-    const volume = await visibleRow(transaction, request, 'volume', id);
-    const row = snapshot && (await visibleRow(transaction, request, 'volume_snapshot', snapshot));
-    if (row && (row.volume_id !== id || snapshotStatus(row) !== 'available'))
-      throw refused(`Snapshot ${snapshot} is not an available snapshot of volume ${id}.`);
-    const pin = snapshot ?? undo;
-    const to = pin === undefined ? { atMs } : { snapshot: pin };
-    await beginRevertTo(core, transaction, request, { volume, to });
+  if (snapshot !== undefined) await visibleRow(core.db, request, 'volume_snapshot', snapshot);
+  const pin = snapshot ?? undo;
+  await requestRevert(core, request, {
+    to: pin === undefined ? { atMs } : { snapshot: pin },
+    find: (from) => visibleRow(from, request, 'volume', id),
   });
 }

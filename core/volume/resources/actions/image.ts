@@ -204,7 +204,7 @@ async function beginReimage(
       throw volumeFailure('refused-conflict', {
         why: `Volume ${volumeId} status must be available, error${reserved ? ' or reserved' : ''} to reimage, but current status is: ${status}.`,
       });
-    await refuseReimage(transaction, volume, image);
+    await refuseReimage(core, transaction, volume, image);
     await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,

@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import type { Request } from '../../caller.ts';
+import { refuseWhileCloning } from '../../changes/readiness.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -11,11 +12,11 @@ import { hasSnapshots, visibleRow } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
+import { refuseUndoPoints } from '../../undo-points.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { refuseWriters } from '../../writers.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { visibleType } from '../types/types.ts';
-import { refuseWhileCloning } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 export function retypeActions(core: VolumeCore): readonly Action[] {
@@ -75,7 +76,10 @@ async function beginRetype(
       });
     const encrypted = encryptionOf(type) !== undefined;
     const converts = encrypted !== (volume.encryption_key_id !== null);
-    if (converts) await refuseUnlessCopied(transaction, volume, status, input.mayCopy);
+    if (converts) {
+      await refuseUnlessCopied(transaction, volume, status, input.mayCopy);
+      await refuseUndoPoints(core, volumeId);
+    }
     // During the retype, the volume counts against both types' quotas.
     const amounts = volumeAmounts(type.name, volume.size_gib);
     await reserveVolumeQuota(core, transaction, volume.project_id, volumeId, amounts);

@@ -2,6 +2,7 @@
 
 import { restoredColumns, restoredNames } from '../../backed-up-volume.ts';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
+import { refuseWhileCloning } from '../../changes/readiness.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import { insertVolume, refuseTooLarge } from '../../quotas.ts';
@@ -14,11 +15,11 @@ import {
 } from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
+import { refuseUndoPoints } from '../../undo-points.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { refuseWriters } from '../../writers.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { defaultType } from '../types/types.ts';
-import { refuseWhileCloning } from '../volumes.ts';
 
 export async function beginRestore(
   core: VolumeCore,
@@ -81,6 +82,7 @@ async function overwrite(
         why: `volume size ${volume.size_gib} is too small to restore backup of size ${backup.size_gib}.`,
       });
     await refuseWithSnapshots(transaction, volumeId);
+    await refuseUndoPoints(core, volumeId);
     await refuseWhileCloning(transaction, 'source_volid', volumeId);
     const operationId = await beginRowOperation(core, transaction, request, {
       table: 'volume',

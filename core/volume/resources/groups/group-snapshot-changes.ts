@@ -2,6 +2,7 @@
 import type { RawBuilder } from 'kysely';
 import { findRows, insertRows } from '#core/state';
 import { callerOf, type Request } from '../../caller.ts';
+import { writeSnapshot } from '../../changes/snapshots.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -11,7 +12,6 @@ import { beginRowOperation, lockRowForOperation } from '../../status/operations.
 import { groupSnapshotStatus } from '../../status/status.ts';
 import type { GroupSnapshotRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
-import { writeSnapshot } from '../snapshots.ts';
 import { volumesOf } from './group-changes.ts';
 
 export interface NewGroupSnapshot extends fields.Described {

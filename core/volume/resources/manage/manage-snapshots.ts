@@ -2,6 +2,8 @@
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#core/api';
 import { callerOf, type Request, type VolumeCaller } from '../../caller.ts';
+import { refuseWhileCloning } from '../../changes/readiness.ts';
+import { refuseWhileExported } from '../../changes/snapshots.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -13,8 +15,7 @@ import { recordVolumeUsage } from '../../status/usage.ts';
 import type { SnapshotRow } from '../../tables.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { onDuplicate } from '../constraint-errors.ts';
-import { refuseWhileExported, snapshotView } from '../snapshots.ts';
-import { refuseWhileCloning } from '../volumes.ts';
+import { snapshotView } from '../snapshots.ts';
 import { byReference, manageableSnapshots, snapshotsOf } from './manageable.ts';
 import { manageableRoutes } from './manageable-routes.ts';
 

@@ -3,6 +3,7 @@
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#core/api';
 import { callerOf, projectOf, type Request, type VolumeCaller } from '../../caller.ts';
+import { refuseWhileCloning } from '../../changes/readiness.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -31,7 +32,6 @@ import { onDuplicate } from '../constraint-errors.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { defaultType, visibleType } from '../types/types.ts';
 import { volumeDetail } from '../volume-views.ts';
-import { refuseWhileCloning } from '../volumes.ts';
 import { bootableOf, byReference, checkHost, manageableVolumes } from './manageable.ts';
 import { manageableRoutes } from './manageable-routes.ts';
 

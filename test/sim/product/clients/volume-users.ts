@@ -166,7 +166,7 @@ export class VolumeUsers {
 
   private async delete(volume: string): Promise<void> {
     await this.operator.must('volume-detach', { volume, attachment: 'nbd', force: true });
-    await this.operator.must('volume-delete', { volume, cascade: true });
+    await this.operator.must('volume-delete', { volume, cascade: true, now: true });
   }
 
   private async export(volume: string): Promise<string> {
