@@ -30,6 +30,7 @@ export * from './memory/filling.ts';
 export * from './memory/in-flight-map.ts';
 export * from './memory/memoize-weakly.ts';
 export * from './memory/memory-budget.ts';
+export * from './memory/memory-limit.ts';
 export * from './memory/poison.ts';
 export * from './memory/read-into.ts';
 export * from './memory/read-now.ts';

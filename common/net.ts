@@ -6,6 +6,7 @@ import * as nodeNet from 'node:net';
 import { dirname } from 'node:path';
 import * as tls from 'node:tls';
 import { Failure, systemCodeOf } from './failure.ts';
+import { findMemoryLimit } from './memory/memory-limit.ts';
 
 /** A TCP address or a unix socket. */
 export type Address = { readonly host: string; readonly port: number } | { readonly path: string };
@@ -35,7 +36,7 @@ export interface Net {
  * A burst of clients that overflows the backlog has connections reset. But a waiting connection may
  * hold 128 KiB in the kernel, which counts against a memory limit.
  */
-const backlog = Math.min(4_096, Math.ceil((process.constrainedMemory() || Infinity) / 2 ** 19));
+const backlog = Math.min(4_096, Math.ceil((findMemoryLimit() ?? Infinity) / 2 ** 19));
 
 export const systemNet: Net = {
   connect: (address, options) =>

@@ -3,9 +3,8 @@
  * from their own files, so that a process with one role does not load the other modules.
  */
 
-import { totalmem } from 'node:os';
 import { blockGatewaySettings } from '#block-gateway/settings';
-import { declareSettings, Failure, isFailure, parseSettings } from '#common';
+import { declareSettings, Failure, isFailure, parseSettings, usableMemoryBytes } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { listOf, matching } from '#common/setting-parsers';
 import {
@@ -265,7 +264,7 @@ export function examineFolder(
 ): ExaminedSettings<typeof settingsSections> {
   const doubts: string[] = [];
   const variables = settingsIn(env, settingsSections, doubts);
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const memoryBytes = usableMemoryBytes();
   let merged: unknown = defaultsWithin(memoryBytes, settingsSections);
   const read = (document: unknown) => {
     merged = overlaid(merged, nested(migrateSettings(document ?? {})));

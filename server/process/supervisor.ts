@@ -1,6 +1,8 @@
 /** Runs a cloud under `supervisor.sh`, with the V8 flags of each plane. */
+
 import { availableParallelism, constants } from 'node:os';
 import { join } from 'node:path';
+import { findMemoryLimit } from '#common/memory/memory-limit';
 import type { ServiceSet } from '#membership/endpoints';
 
 export interface Supervisor {
@@ -49,7 +51,7 @@ const tightFlags = ['--max-semi-space-size=2', '--heap-growing-percent=20'];
 
 /** Idle work slowly fills the young generation, so a storage-only cloud lets V8 shrink it. */
 function flagsFor(only: ServiceSet): string[] {
-  if ((process.constrainedMemory() || tightBytes) < tightBytes)
+  if ((findMemoryLimit() ?? tightBytes) < tightBytes)
     return isKnownV8 ? tightFlags : tightFlags.slice(0, 1);
   return dataPlaneFlags.filter(
     (flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'),

@@ -1,8 +1,7 @@
 /** The main function of `pileus up` under its supervisor. The caller holds the data folder. */
 
 import * as fs from 'node:fs';
-import { totalmem } from 'node:os';
-import { dieWithParent, messageOf, systemClock } from '#common';
+import { dieWithParent, findMemoryLimit, messageOf, systemClock } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
 import { machineTime } from '#common/system/machine-time';
 import type { CloudInfo } from '#core/control/calls/call-results';
@@ -90,8 +89,7 @@ export async function runCloud(
 }
 
 function recordCrashes(folder: DataFolder, { lastEnd }: Supervisor): CrashRecord {
-  const limit = process.constrainedMemory();
-  const limitBytes = limit > 0 && limit < totalmem() ? limit : undefined;
+  const limitBytes = findMemoryLimit();
   const { bootId } = machineTime();
   const crashes = new CrashRecord({ folder, clock: systemClock, lastEnd, limitBytes, bootId });
   process.once('uncaughtExceptionMonitor', () => crashes.noteExit());

@@ -1,5 +1,5 @@
 /** The machine on which this process really runs. */
-import { availableParallelism, hostname, totalmem } from 'node:os';
+import { availableParallelism, hostname } from 'node:os';
 import {
   createLogger,
   createMetrics,
@@ -10,6 +10,7 @@ import {
   systemFiles,
   systemNet,
   systemRandom,
+  usableMemoryBytes,
 } from '#common';
 import { applyInstallSetting } from '#common/system/environment';
 import { limitGarbage } from '#common/system/garbage-limit';
@@ -29,7 +30,7 @@ export const systemMachine = (): Machine => ({
   files: systemFiles,
   hostname: hostname(),
   cores: availableParallelism(),
-  memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+  memoryBytes: usableMemoryBytes(),
   limitGarbage,
   time: machineTime(),
   processTime,
