@@ -55,3 +55,10 @@ test('an account read that began before a change is not shared with later reques
   for (const account of [late, service.accounts.peek('a')])
     expect((await account).metadata).toEqual({ colour: 'red' });
 });
+
+test('concurrent requests for a container that is not cached share their reads', async () => {
+  const { service, readsOf } = await start();
+  service.containers.forget('a', 'box');
+  await Promise.all(Array.from({ length: 50 }, () => service.containers.open('a', 'box')));
+  expect(readsOf('container')).toBe(3);
+});

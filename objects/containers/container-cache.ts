@@ -6,6 +6,7 @@ import type { Clock } from '#common';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectFailure } from '../failures.ts';
 import type { Container } from './container-service.ts';
+import { SharedReads } from './shared-reads.ts';
 
 /** The time and the change counters at the start of a read of a container's row. */
 export interface CacheReadStart {
@@ -17,6 +18,10 @@ export interface CacheReadStart {
 export interface CachedContainer {
   readonly container: Container;
   readonly readStart: CacheReadStart;
+}
+
+export interface FetchedContainer extends CachedContainer {
+  readonly deleting: boolean;
 }
 
 export interface CacheEntry extends CachedContainer {
@@ -39,6 +44,7 @@ const busyUses = 8;
 const deletedMax = 10_000;
 
 export class ContainerCache {
+  readonly reads = new SharedReads<FetchedContainer | undefined>();
   private readonly clock: Clock;
   private readonly fences: ContainerFences;
   private readonly lifeMs: number;

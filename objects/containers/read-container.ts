@@ -6,16 +6,29 @@ import { objectFailure } from '../failures.ts';
 import { decodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { versioningField, versioningOf } from '../versions/versioning.ts';
-import { type CachedContainer, containerLeaseMs } from './container-cache.ts';
+import {
+  type CachedContainer,
+  containerLeaseMs,
+  type FetchedContainer,
+} from './container-cache.ts';
 import type { Container } from './container-service.ts';
 
 export const containerTriesMax = 20;
 
 /** Reads the container's row and caches it. */
-export async function fetchContainer(
+export function fetchContainer(
+  context: ObjectContext,
+  { account, name }: Pick<Container, 'account' | 'name'>,
+): Promise<FetchedContainer | undefined> {
+  return context.cache.reads.run(`${account}/${name}`, () =>
+    fetchAlone(context, { account, name }),
+  );
+}
+
+async function fetchAlone(
   { cache, tables, shardMaps }: ObjectContext,
   { account, name }: Pick<Container, 'account' | 'name'>,
-): Promise<(CachedContainer & { readonly deleting: boolean }) | undefined> {
+): Promise<FetchedContainer | undefined> {
   const readStart = cache.beginRead();
   const row = await tables.get(containerRef(account, name));
   if (row === undefined) return undefined;
@@ -104,7 +117,7 @@ export const hasSameSettings = (a: Container, b: Container): boolean =>
 export async function fetchSuccessor(
   context: ObjectContext,
   opened: Container,
-): Promise<CachedContainer & { readonly deleting: boolean }> {
+): Promise<FetchedContainer> {
   const fetched = await fetchContainer(context, opened);
   if (fetched?.container.id === opened.id) return fetched;
   if (fetched === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
