@@ -18,7 +18,16 @@ export type Queue = 'reads' | 'changes' | 'streams' | 'own';
 export const tenantOf = ({ userId, projectId }: Pick<Caller, 'userId' | 'projectId'>): string =>
   projectId ?? `user ${userId}`;
 
+/** Of all large bodies that are being read or handled. Parsed, they take several times as much. */
+const bodiesBytesMax = 24 * 2 ** 20;
+
 export class Admission {
+  /** By bytes. Each waiting request has some of its body in the kernel's buffers. */
+  readonly bodies = new FairGate({
+    name: 'api-bodies',
+    inFlightMax: bodiesBytesMax,
+    waitingMax: 128,
+  });
   private readonly bounds: AdmissionBounds;
   private readonly gates = new Map<string, FairGate>();
   /** Queued and running requests of all services; each holds a connection. */

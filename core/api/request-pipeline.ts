@@ -13,6 +13,7 @@ import {
 } from '#common';
 import { type Admission, tenantOf } from './admission.ts';
 import { type AuditParts, RequestAudit } from './audit/request-audit.ts';
+import { apiBounds } from './bounds.ts';
 import type { Creations } from './creations/creations.ts';
 import { findCreated } from './creations/find-created.ts';
 import { commonFailure, type Dialect, failureOf, renderFailure } from './failures.ts';
@@ -144,8 +145,30 @@ export class RequestPipeline<C extends Caller> {
       method: first.method === 'GET' ? ['GET', 'HEAD'] : first.method,
       url: first.path,
       ...(bodyLimit === 0 || first.streams ? {} : { bodyLimit }),
+      ...(bodyLimit > apiBounds.bodyBytesMax && !first.streams
+        ? { onRequest: (request, reply) => this.admitBody(request, reply, bodyLimit) }
+        : {}),
       handler: (request, reply) => this.serve(routes, request, reply),
     });
+  }
+
+  /** fastify parses a body before the handler runs, so a large one is admitted first. */
+  private async admitBody(request: FastifyRequest, reply: FastifyReply, bytesMax: number) {
+    const { 'content-length': length = 0, 'transfer-encoding': coding } = request.headers;
+    const bytes = coding === undefined ? Number(length) : bytesMax;
+    if (bytes <= apiBounds.bodyBytesMax || bytes > bytesMax || isInProcessCall()) return;
+    const closed = new AbortController();
+    reply.raw.once('close', () => closed.abort());
+    const caller = await this.callerOf(request);
+    if (caller === undefined) {
+      this.limitRate(request, caller);
+      throw failureOf(this.service.dialect.failures, 'unauthorized');
+    }
+    const { bodies } = this.parts.admission;
+    await bodies.enter(tenantOf(caller), closed.signal, bytes);
+    const leave = () => bodies.leave(tenantOf(caller), bytes);
+    if (closed.signal.aborted) leave();
+    else closed.signal.addEventListener('abort', leave);
   }
 
   private async refuse(

@@ -382,3 +382,38 @@ it('runs a pipelined request only after the one before it has been answered', as
   await once(socket, 'close');
   expect(seen).toEqual(['begin /door/a', 'end /door/a', 'begin /door/b', 'end /door/b']);
 });
+
+it('reads a large body only for a known caller, and only a few at once', async () => {
+  const bodyBytesMax = 4 * 2 ** 20;
+  const handle = () => ({ status: 204 });
+  const large = route({
+    method: 'POST',
+    path: '/large',
+    policy: 'any-token',
+    body: Type.String(),
+    bodyBytesMax,
+    handle,
+  });
+  const { port } = await start({ services: { '': service([large]) } });
+  const body = JSON.stringify('x'.repeat(bodyBytesMax - 2));
+  const statuses: string[] = [];
+  const begin = (token: string) => {
+    const socket = connect(port, '127.0.0.1').on('error', () => socket.destroy());
+    socket.once('data', (data) => statuses.push(data.toString('latin1', 9, 12)));
+    socket.write(
+      `POST /large HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Auth-Token: ${token}\r\nContent-Length: ${body.length}\r\n\r\n`,
+    );
+    return socket;
+  };
+  const stranger = begin('wrong');
+  // Four are read, and 128 wait.
+  const sockets = Array.from({ length: 133 }, () => begin('t-a'));
+  await until(() => statuses.length === 2);
+  expect(statuses.sort()).toEqual(['401', '503']);
+  for (const socket of [stranger, ...sockets]) socket.destroy();
+  const other = begin('t-b');
+  other.write(body);
+  await until(() => statuses.length === 3);
+  other.destroy();
+  expect(statuses[2]).toBe('204');
+});
