@@ -4,7 +4,14 @@
  */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import { type FailureKind, isFailure } from '#common';
+import {
+  buildAnswer,
+  type FailureKind,
+  isFailure,
+  listingBytes,
+  needMemory,
+  pageEntriesMax,
+} from '#common';
 import { publicEtag } from './conditions.ts';
 import type { Container } from './containers/container-service.ts';
 import { objectFailure } from './failures.ts';
@@ -46,8 +53,8 @@ export interface AssembleOptions {
 
 export const depthMax = 10;
 export const manifestBytesMax = 8 * 1024 * 1024;
-const listingPagesMax = 10;
-const pageMax = 10_000;
+const listingPagesMax = 100;
+const pageMax = pageEntriesMax;
 
 /** The system field of a dynamic large object: `container/prefix`. */
 export const manifestField = 'x-object-manifest';
@@ -95,6 +102,8 @@ export async function readSegments(stored: StoredObject): Promise<readonly Manif
       cause,
     });
   if (stored.info.size > manifestBytesMax * 2) throw malformed();
+  // As chunks, joined, as text, and parsed.
+  await needMemory(4 * stored.info.size);
   const chunks: Buffer[] = [];
   for await (const chunk of stored.read(0, stored.info.size)) chunks.push(chunk);
   let parsed: unknown;
@@ -242,7 +251,14 @@ interface DynamicSegments {
   readonly etag: string;
 }
 
-async function dynamicSegments(
+function dynamicSegments(options: AssembleOptions, stored: StoredObject): Promise<DynamicSegments> {
+  return buildAnswer(() => listSegments(options, stored), {
+    workBytes: listingBytes(),
+    bytesOf: ({ segments }) => segments.reduce((sum, { name = '' }) => sum + 200 + name.length, 0),
+  });
+}
+
+async function listSegments(
   options: AssembleOptions,
   stored: StoredObject,
 ): Promise<DynamicSegments> {

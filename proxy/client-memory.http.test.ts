@@ -127,3 +127,36 @@ test.each([
   for (const socket of sockets) socket.destroy();
   await until(() => memory.connections.busy.inUse === 0);
 });
+
+test('a large answer stays reserved while its client does not read', async () => {
+  const rule = (_: unknown, id: number) =>
+    `<Rule><ID>${id}</ID><Status>Disabled</Status><Prefix>${'"'.repeat(1000)}</Prefix><Expiration><Days>1</Days></Expiration></Rule>`;
+  const rules = `<LifecycleConfiguration>${Array.from({ length: 100 }, rule).join('')}</LifecycleConfiguration>`;
+  const path = '/blue?lifecycle';
+  expect((await send(world, { method: 'PUT', path, body: rules })).status).toBe(200);
+  const { headers = {} } = signCall(world, { path });
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  const { transfers } = memory;
+  // The kernel takes the answers of the first connections whole.
+  while (transfers.waiting === 0) {
+    const socket = open();
+    socket.write(`GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`);
+    await until(() => socket.read(0) === null && socket.readableLength + transfers.waiting > 0);
+  }
+  expect(transfers.inUse).toBeGreaterThan(3 * mib);
+  expect((await send(world, { path: '/blue' })).status).toBe(200);
+  for (const socket of sockets) socket.destroy();
+  await until(() => transfers.inUse + transfers.waiting === 0);
+});
+
+test('a bulk deletion that no grant could allow is refused before its body', async () => {
+  const Statement = [
+    { Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: 'arn:aws:s3:::blue/*' },
+  ];
+  const policy = JSON.stringify({ Statement });
+  await send(world, { method: 'PUT', path: '/blue?policy', body: policy });
+  const statuses: string[] = [];
+  stallUpload(statuses, { method: 'POST', path: '/blue?delete', anonymous: true });
+  await until(() => statuses.length === 1);
+  expect(statuses).toEqual(['403']);
+});

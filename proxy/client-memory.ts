@@ -9,6 +9,7 @@ import type { Exchange } from './exchange.ts';
 const plainBytes = 12 * 1024;
 const tlsBytes = 48 * 1024;
 const unsentBytesMax = 64 * 1024;
+const drainedBytesMax = 128 * 1024;
 
 const connections = new WeakMap<Socket, Connection>();
 
@@ -33,11 +34,13 @@ export function countConnections(server: Server, memory: MemoryBudget): void {
 /** The memory of one request, from its arrival until its response is sent. */
 export class RequestMemory {
   private readonly transfer: Transfer;
+  private readonly socket: Socket;
   private unlimit: (() => void) | undefined;
   private vacate: (() => void) | undefined;
 
   constructor(memory: MemoryBudget, exchange: Exchange, socket: Socket) {
     const { peer, body } = exchange;
+    this.socket = socket;
     this.transfer = memory.begin(`address ${peer?.remoteAddress ?? ''}`);
     // A TLS socket wraps the one that was accepted.
     const connection = connections.get(Reflect.get(socket, '_parent') ?? socket);
@@ -59,10 +62,21 @@ export class RequestMemory {
     return this.transfer.run(work);
   }
 
+  /** A refused client may go on sending for seconds, and must not keep others out meanwhile. */
+  drain(): void {
+    // The kernel enlarges the buffer of a socket that is read quickly.
+    if (this.transfer.isScarce) this.unlimit = limitReceivedBytes(this.socket, drainedBytesMax);
+    this.release();
+  }
+
   end(): void {
-    this.transfer.end();
+    this.release();
     this.unlimit?.();
     this.unlimit = undefined;
+  }
+
+  private release(): void {
+    this.transfer.end();
     this.vacate?.();
     this.vacate = undefined;
   }

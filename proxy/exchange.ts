@@ -47,6 +47,8 @@ export interface Exchange {
   admit?(arrival: Arrival): Turn | Promise<Turn>;
   /** Keeps the connection from being closed for room. False if the tenant has too many. */
   keepConnection?(tenant: string): boolean;
+  /** Call it while a rate limit holds the request up, so that its client goes on waiting. */
+  keepAlive?(): void;
   /** Set by Swift, and shared with subrequests. */
   turn?: Turn | undefined;
   /** How long the request has waited for its turns and rate limits. Absent if it has not. */

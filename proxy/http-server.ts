@@ -36,6 +36,7 @@ import { isReencoded, type ParserFailure, reencode, rejectedRequestLine } from '
 import { RequestBody } from './request-body.ts';
 import { sendReply } from './send-reply.ts';
 import type { ProxySettings } from './settings.ts';
+import { Silence } from './silence.ts';
 
 export interface RequestLog {
   readonly memory?: MemoryBudget | undefined;
@@ -250,6 +251,9 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
         return sendReply(options, reply);
       },
       cut: () => response.destroy(),
+      sendInterim: () => {
+        if (request.httpVersion !== '1.0') response.writeContinue();
+      },
       socket,
     });
   };
@@ -281,12 +285,16 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     let responseMs = 0;
     let isAborted = false;
     const { balance } = options;
+    let silence: Silence | undefined;
+    exchange.keepAlive = () => {
+      silence ??= new Silence(exchange, channel);
+      if (handled === undefined) silence.check(clock.monotonicMs());
+    };
     balance?.begin(channel.socket);
     const memory = log.memory && new RequestMemory(log.memory, exchange, channel.socket);
     try {
       handled = await (memory?.run(() => handler(exchange)) ?? handler(exchange));
-      // A refused client may go on sending for seconds, and must not keep others out meanwhile.
-      if (handled.status >= 400 && !body.isDone) memory?.end();
+      if (handled.status >= 400 && !body.isDone) memory?.drain();
       responseMs = clock.monotonicMs() - exchange.startedMs;
       // Below a prefix, objects share their origin with the cloud's own APIs.
       const reply = prefix === undefined ? handled : sandboxed(handled);
@@ -306,7 +314,9 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       isAborted = true;
       channel.cut();
     } finally {
-      memory?.end();
+      const work = exchange.trace?.work;
+      if (work === undefined) memory?.end();
+      else void work.then(() => memory?.end());
       balance?.end(channel.socket);
       body.close();
     }

@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '#common';
-import type { Reply } from './exchange.ts';
+import { type Reply, singleChunk } from './exchange.ts';
 import { isBodiless } from './plain/whole-reply.ts';
 import { discardBody, sendStream, writeLent } from './send-stream.ts';
 import type { WireBody } from './wire-body.ts';
@@ -21,6 +21,8 @@ export interface SendOptions {
   readonly keepAliveMs: number;
 }
 
+/** A larger body keeps its request's memory until it is sent, and so needs the idle timeout. */
+const wholeBytesMax = 65_536;
 /** An unread rest of the body up to this size is drained. A larger one closes the connection. */
 const drainBytesMax = 262_144;
 /** The idle and total time limits for draining a client that is still sending. */
@@ -45,7 +47,10 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
     response.writeHead(reply.status, plain ? headers : { ...headers, 'Content-Length': bytes });
     const sends = method !== 'HEAD' && bytes > 0;
     if (unread) await linger(options, sends ? content : '');
-    else if (sends && typeof content !== 'string') {
+    else if (sends && bytes > wholeBytesMax) {
+      const whole = typeof content === 'string' ? Buffer.from(content) : content;
+      await stream(options, singleChunk(whole));
+    } else if (sends && typeof content !== 'string') {
       writeLent(response, undefined, content);
       response.end();
     } else if (sends) response.end(content);
@@ -57,10 +62,14 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
     response.end();
     return 0;
   }
-  const sent = await sendStream(
-    { to: response, clock: options.clock, idleMs: options.idleMs, meter: body },
-    content,
-  );
+  return await stream(options, content);
+}
+
+async function stream(
+  { response, clock, idleMs, body }: SendOptions,
+  content: AsyncIterable<Buffer>,
+): Promise<number> {
+  const sent = await sendStream({ to: response, clock, idleMs, meter: body }, content);
   response.end();
   return sent;
 }

@@ -149,3 +149,47 @@ test('a new connection replaces the longest idle one, and never a busy one', () 
   all[0]?.release();
   expect([open(7) !== undefined, closed]).toEqual([true, [1]]);
 });
+
+/** Builds an answer of `bytes`, after `work`. The workspace has 16 MiB. */
+function answer(memory: MemoryBudget, bytes: number, work = Promise.resolve()) {
+  const transfer = memory.begin('blue');
+  const built = { transfer, builds: 0, state: 'waiting' };
+  const build = async () => {
+    built.builds += 1;
+    await work;
+  };
+  transfer.build(build, { workBytes: 4 * mib, bytesOf: () => bytes }).then(
+    () => Object.assign(built, { state: 'ready' }),
+    ({ kind }) => Object.assign(built, { state: kind }),
+  );
+  return built;
+}
+
+test('any number of small answers take turns in the workspace, even beside full transfers', async () => {
+  const { clock, memory, flood } = world();
+  flood('blue', 30);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const answers = Array.from({ length: 500 }, () => answer(memory, 1000, promise));
+  await clock.advance(1);
+  expect(answers.filter(({ builds }) => builds > 0).length).toBe(3);
+  resolve();
+  await clock.advance(1);
+  expect(new Set(answers.map(({ state, builds }) => `${state} ${builds}`))).toEqual(
+    new Set(['ready 1']),
+  );
+  expect(memory.workspace.inUse).toBe(0);
+});
+
+test('a large answer that does not fit holds nothing, and is built again or refused', async () => {
+  const { clock, memory } = world();
+  const answers = [8, 8, 8, 8].map((size) => answer(memory, size * mib));
+  const states = () => answers.map(({ state, builds }) => `${state} ${builds}`);
+  await clock.advance(1);
+  expect(states()).toEqual(['ready 1', 'ready 1', 'waiting 1', 'waiting 1']);
+  expect([memory.transfers.inUse / mib, memory.workspace.inUse]).toEqual([16, 0]);
+  answers[0]?.transfer.end();
+  await clock.advance(20_000);
+  expect(states().slice(2)).toEqual(['ready 2', 'busy 1']);
+  for (const { transfer } of answers) transfer.end();
+  expect(memory.transfers.inUse).toBe(0);
+});

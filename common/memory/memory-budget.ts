@@ -8,7 +8,7 @@ import { Shares } from '../shares/shares.ts';
 import type { JobPauses } from '../work/job-pauses.ts';
 import { ConnectionMemory } from './connection-memory.ts';
 import { JobMemory } from './job-memory.ts';
-import { currentTransfer, Transfer, unreadBodyBytesMax } from './transfer.ts';
+import { currentTransfer, Transfer, type TransferBudget, unreadBodyBytesMax } from './transfer.ts';
 
 export interface MemoryBudgetOptions {
   readonly clock: Clock;
@@ -37,6 +37,7 @@ const parts = {
   jobs: 3 / 16,
 };
 /** On top of the parts. */
+const workspaceShare = 1 / 4;
 const garbageShare = 1 / 4;
 const garbageCheckBytes = 2 * 1024 * 1024;
 /** Beside other transfers, a buffer takes at most a quarter of what its tenant may still take. */
@@ -56,17 +57,17 @@ export function jobStep<T>(
   return memory === undefined ? watched() : memory.step(job, bytes, watched);
 }
 
-export class MemoryBudget {
+export class MemoryBudget implements TransferBudget {
+  readonly clock: Clock;
   /** The least that each running transfer needs. */
   readonly transfers: FairGate;
+  /** For answers while they are built. No client can keep it, so it soon has room again. */
+  readonly workspace: FairGate;
   /** For buffers that make a transfer faster. Nothing waits for it. */
   readonly spare: Shares;
   readonly connections: ConnectionMemory;
   /** Of transfers, since the start. */
   refusals = 0;
-  private readonly countRefusal = () => {
-    this.refusals += 1;
-  };
   private readonly jobs: JobMemory;
   private readonly options: MemoryBudgetOptions;
   private uncheckedBytes = 0;
@@ -74,10 +75,17 @@ export class MemoryBudget {
   constructor(options: MemoryBudgetOptions) {
     const bytesOf = (part: keyof typeof parts) => Math.floor(options.bytes * parts[part]);
     this.options = options;
+    this.clock = options.clock;
     this.transfers = new FairGate({
       name: 'memory',
       inFlightMax: bytesOf('transfers'),
       waitingMax: Math.floor(bytesOf('waiting') / unreadBodyBytesMax),
+    });
+    this.workspace = new FairGate({
+      name: 'workspace',
+      inFlightMax: Math.floor(options.bytes * workspaceShare),
+      // A waiter holds only its connection, and those are counted.
+      waitingMax: Number.MAX_SAFE_INTEGER,
     });
     this.spare = new Shares(bytesOf('spare'));
     this.connections = new ConnectionMemory(bytesOf('connections'), this.spare);
@@ -86,7 +94,11 @@ export class MemoryBudget {
 
   /** Begins a client's request, which holds nothing yet. */
   begin(tenant: string): Transfer {
-    return new Transfer(this.transfers, this.options.clock, tenant, this.countRefusal);
+    return new Transfer(this, tenant);
+  }
+
+  noteRefusal(): void {
+    this.refusals += 1;
   }
 
   /** Takes `bytesMax` for the current request's tenant, or a half, a quarter … or nothing. */

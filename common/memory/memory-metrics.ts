@@ -2,20 +2,38 @@
 import { Counter, Gauge, type Metrics } from '../metrics.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
-const gauges = [
-  ['pileus_memory_transfers_bytes', 'Memory that uploads and downloads have reserved.', 'inUse'],
-  ['pileus_memory_transfers_limit_bytes', 'Memory that they may reserve.', 'slotsMax'],
-  ['pileus_memory_transfers_waiting', 'Uploads and downloads that wait for memory.', 'waiting'],
-] as const;
+const gauges: readonly (readonly [string, string, (budget: MemoryBudget) => number])[] = [
+  [
+    'pileus_memory_transfers_bytes',
+    'Memory that uploads and downloads have reserved.',
+    ({ transfers }) => transfers.inUse,
+  ],
+  [
+    'pileus_memory_transfers_limit_bytes',
+    'Memory that they may reserve.',
+    ({ transfers }) => transfers.slotsMax,
+  ],
+  [
+    'pileus_memory_transfers_waiting',
+    'Uploads and downloads that wait for memory.',
+    ({ transfers }) => transfers.waiting,
+  ],
+  [
+    'pileus_memory_workspace_bytes',
+    'Memory that listings have reserved while they are built.',
+    ({ workspace }) => workspace.inUse,
+  ],
+];
 
 export function meterMemory(budget: () => MemoryBudget | undefined, metrics: Metrics): void {
-  for (const [name, help, field] of gauges)
+  for (const [name, help, read] of gauges)
     new Gauge({
       name,
       help,
       registers: [metrics],
       collect() {
-        this.set(budget()?.transfers[field] ?? 0);
+        const present = budget();
+        this.set(present === undefined ? 0 : read(present));
       },
     });
   new Counter({

@@ -1,5 +1,6 @@
 /**
- * The memory of one client request. Code at any depth asks for it through `needMemory`.
+ * The memory of one client request. Code at any depth asks for it through `needMemory`, or through
+ * `buildAnswer` if the amount is known only afterwards.
  *
  * Invariant: a request holds one reservation, and none while it waits. So a copy, which reads and
  * writes, cannot deadlock, and a response that has begun never waits for its next segment.
@@ -13,6 +14,10 @@ import type { FairGate } from '../shares/fair-gate.ts';
 export const unreadBodyBytesMax = 256 * 1024;
 /** Smaller needs count as a part of the connection. */
 const reservedBytesMin = 16 * 1024;
+/** The kernel takes a response up to this size at once. */
+const smallAnswerBytesMax = 64 * 1024;
+/** Documents and archives leave garbage. Uploads and downloads hold less, and report their own. */
+const collectedBytesMin = 4 * 1024 * 1024;
 /** Clients give up after 30 to 60 s. */
 const waitMsMax = 20_000;
 
@@ -26,33 +31,74 @@ export const outsideTransfer = <T>(work: () => T): T => serving.run(undefined, w
 export const needMemory = (bytes: number): Promise<void> | undefined =>
   currentTransfer()?.need(bytes);
 
-/** A document is held as its chunks, joined, as text, and parsed. */
+/**
+ * A document is held as its chunks, joined, and as its values. Short values take more, but every
+ * parser limits their number.
+ */
 export const needDocumentMemory = (bytes: number): Promise<void> | undefined =>
-  needMemory(4 * bytes);
+  needMemory(4 * bytes + Math.min(8 * Math.max(0, bytes - 4096), 4 * 1024 * 1024));
+
+/** Of an archive, without its decompressor: a tar header of up to 4 MiB, or its uploads. */
+export const extractionBytes = 4 * 1024 * 1024;
+
+/** No listing reads more entries at once. */
+export const pageEntriesMax = 1_000;
+
+/** For each entry: the row from each replica, the entry, and its escaped text. */
+export const listingBytes = (entries = pageEntriesMax): number =>
+  Math.ceil(Math.min(entries, pageEntriesMax)) * 8 * 1024;
+
+export interface AnswerCost<T> {
+  /** What building the answer may take. */
+  readonly workBytes: number;
+  /** What the answer holds until it is sent. */
+  bytesOf(answer: T): number;
+}
+
+/**
+ * Builds an answer in the workspace, and reserves what it holds. If that does not fit, the answer
+ * is dropped, and built again once it does. So `build` must change nothing, and with `workBytes` it
+ * must not wait for a client, a rate limit or `needMemory`.
+ */
+export const buildAnswer = <T>(build: () => Promise<T>, cost: AnswerCost<NoInfer<T>>): Promise<T> =>
+  currentTransfer()?.build(build, cost) ?? build();
+
+/** What a transfer needs of its thread's budget. */
+export interface TransferBudget {
+  readonly clock: Clock;
+  readonly transfers: FairGate;
+  readonly workspace: FairGate;
+  noteRefusal(): void;
+  noteUsed(bytes: number): void;
+}
 
 export class Transfer {
   /** Whose share the next reservation takes. */
   tenant: string;
-  /** Called when a reservation is granted while more than a quarter of the memory is in use. */
+  /** Called when a reservation is granted while memory is scarce. */
   onScarce: (() => void) | undefined;
   private readonly gate: FairGate;
-  private readonly clock: Clock;
-  private readonly onRefused: () => void;
+  private readonly budget: TransferBudget;
   private held: { readonly tenant: string; readonly bytes: number } | undefined;
   private waiting: Promise<void> | undefined;
   private onWait: (() => void) | undefined;
+  private isBuilding = false;
   private isEnded = false;
 
-  constructor(gate: FairGate, clock: Clock, tenant: string, onRefused = () => {}) {
-    this.gate = gate;
-    this.onRefused = onRefused;
-    this.clock = clock;
+  constructor(budget: TransferBudget, tenant: string) {
+    this.budget = budget;
+    this.gate = budget.transfers;
     this.tenant = tenant;
   }
 
   /** No other request has a reservation. */
   get isAlone(): boolean {
     return this.held?.bytes === this.gate.inUse;
+  }
+
+  /** More than a quarter of the memory is in use. */
+  get isScarce(): boolean {
+    return this.gate.inUse > this.gate.slotsMax / 4;
   }
 
   run<T>(work: () => T): T {
@@ -64,7 +110,7 @@ export class Transfer {
     if (length <= reservedBytesMin) return true;
     const wanted = { tenant: this.tenant, bytes: Math.min(length, unreadBodyBytesMax) };
     if (!this.gate.tryEnter(wanted.tenant, wanted.bytes)) {
-      this.onRefused();
+      this.budget.noteRefusal();
       return false;
     }
     this.held = wanted;
@@ -86,41 +132,87 @@ export class Transfer {
     if (this.isEnded || bytesWanted <= reservedBytesMin) return undefined;
     if (this.waiting !== undefined) return this.waiting.then(() => this.need(bytesWanted));
     const { gate, tenant, held } = this;
-    // A request that could never fit takes as much as any can.
-    const bytes = Math.min(bytesWanted, Math.floor(gate.slotsMax / 2));
+    const bytes = fitting(gate, bytesWanted);
     if (held?.tenant === tenant && held.bytes >= bytes) return undefined;
     this.release();
     if (gate.tryEnter(tenant, bytes)) return void this.hold(tenant, bytes);
-    this.onWait?.();
-    this.waiting = this.wait(tenant, bytes).finally(() => {
-      this.waiting = undefined;
-    });
+    this.waiting = this.wait(gate, tenant, bytes)
+      .then(() => this.hold(tenant, bytes))
+      .finally(() => {
+        this.waiting = undefined;
+      });
     return this.waiting;
+  }
+
+  /** An answer that is built for another one is a part of that one's work. */
+  async build<T>(build: () => Promise<T>, cost: AnswerCost<T>): Promise<T> {
+    if (this.isEnded || this.isBuilding) return await build();
+    for (;;) {
+      const built = await this.tryBuild(build, cost);
+      if (typeof built === 'object') return built.answer;
+      // The margin keeps a growing answer from being built again and again.
+      await this.need(Math.ceil(1.25 * built));
+    }
   }
 
   end(): void {
     this.isEnded = true;
+    if (this.held !== undefined && this.held.bytes >= collectedBytesMin)
+      this.budget.noteUsed(this.held.bytes);
     this.release();
   }
 
-  private async wait(tenant: string, bytes: number): Promise<void> {
-    const late = new AbortController();
-    const timer = this.clock.after(waitMsMax, () => late.abort());
+  /** Returns the size of an answer that does not fit, and keeps no reference to the answer. */
+  private async tryBuild<T>(
+    build: () => Promise<T>,
+    { workBytes, bytesOf }: AnswerCost<T>,
+  ): Promise<{ readonly answer: T } | number> {
+    const { tenant, budget } = this;
+    const bytes = fitting(budget.workspace, workBytes);
+    if (bytes > 0 && !budget.workspace.tryEnter(tenant, bytes))
+      await this.wait(budget.workspace, tenant, bytes);
+    this.isBuilding = bytes > 0;
     try {
-      await this.gate.enter(tenant, late.signal, bytes);
+      const answer = await build();
+      const answerBytes = bytesOf(answer);
+      if (answerBytes <= smallAnswerBytesMax) return { answer };
+      budget.noteUsed(answerBytes);
+      return this.tryGrow(answerBytes) ? { answer } : answerBytes;
+    } finally {
+      this.isBuilding = false;
+      if (bytes > 0) budget.workspace.leave(tenant, bytes);
+    }
+  }
+
+  private tryGrow(bytesWanted: number): boolean {
+    const { gate, tenant } = this;
+    if (this.held?.tenant !== tenant) this.release();
+    const bytes = fitting(gate, bytesWanted);
+    const moreBytes = bytes - (this.held?.bytes ?? 0);
+    if (this.isEnded || moreBytes <= 0) return true;
+    if (!gate.tryEnter(tenant, moreBytes)) return false;
+    this.hold(tenant, bytes);
+    return true;
+  }
+
+  private async wait(gate: FairGate, tenant: string, bytes: number): Promise<void> {
+    this.onWait?.();
+    const late = new AbortController();
+    const timer = this.budget.clock.after(waitMsMax, () => late.abort());
+    try {
+      await gate.enter(tenant, late.signal, bytes);
     } catch (cause) {
-      this.onRefused();
+      this.budget.noteRefusal();
       throw isFailure(cause) ? memoryInUse(cause) : cause;
     } finally {
       timer.cancel();
     }
-    this.hold(tenant, bytes);
   }
 
   private hold(tenant: string, bytes: number): void {
     this.held = { tenant, bytes };
     if (this.isEnded) this.release();
-    else if (this.gate.inUse > this.gate.slotsMax / 4) this.onScarce?.();
+    else if (this.isScarce) this.onScarce?.();
   }
 
   private release(): void {
@@ -129,6 +221,10 @@ export class Transfer {
     if (held !== undefined) this.gate.leave(held.tenant, held.bytes);
   }
 }
+
+/** A request that could never fit takes as much as any can. */
+const fitting = (gate: FairGate, bytes: number): number =>
+  Math.min(bytes, Math.floor(gate.slotsMax / 2));
 
 const memoryInUse = (cause: unknown): Failure =>
   new Failure(

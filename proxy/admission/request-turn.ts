@@ -31,7 +31,7 @@ const nothing: Spending = { requests: 0, bytes: 0 };
 
 export class RequestTurn implements Turn, BodyPace {
   private readonly admission: Admission;
-  private readonly exchange: Pick<Exchange, 'queuedMs' | 'trace'>;
+  private readonly exchange: Pick<Exchange, 'queuedMs' | 'trace' | 'keepAlive'>;
   private readonly payer: Payer;
   private isLimited = false;
   private hold: Hold | undefined;
@@ -41,7 +41,11 @@ export class RequestTurn implements Turn, BodyPace {
   private waiting = 0;
   private waitingSinceMs = 0;
 
-  constructor(admission: Admission, exchange: Pick<Exchange, 'queuedMs' | 'trace'>, payer: Payer) {
+  constructor(
+    admission: Admission,
+    exchange: Pick<Exchange, 'queuedMs' | 'trace' | 'keepAlive'>,
+    payer: Payer,
+  ) {
     this.admission = admission;
     this.exchange = exchange;
     this.payer = payer;
@@ -181,6 +185,7 @@ export class RequestTurn implements Turn, BodyPace {
   /** Ends early if the limits change, so that lifting a low one takes effect soon. */
   private async sleepUnder(limits: readonly RateLimit[], waitMs: number): Promise<void> {
     for (let leftMs = waitMs; leftMs > 0; leftMs -= recheckMs) {
+      this.exchange.keepAlive?.();
       await this.admission.clock.sleep(Math.min(leftMs, recheckMs));
       if (leftMs > recheckMs && !isDeepStrictEqual(limits, this.payer.limits())) return;
     }

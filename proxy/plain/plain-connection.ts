@@ -34,6 +34,8 @@ export interface ResponseChannel {
   /** `isLast` closes the connection afterwards. */
   send(reply: Reply, isLast: boolean): Promise<unknown> | undefined;
   cut(): void;
+  /** Sends `100 Continue`, before `send`. */
+  sendInterim(): void;
 }
 
 export interface PlainParts {
@@ -114,6 +116,10 @@ export class PlainConnection implements ResponseChannel {
     if (whole === undefined) return this.sendByNode(reply, head, body);
     writeWhole(socket, whole);
     return undefined;
+  }
+
+  sendInterim(): void {
+    if (this.socket.writable) this.socket.write('HTTP/1.1 100 Continue\r\n\r\n', 'latin1');
   }
 
   cut(): void {

@@ -18,6 +18,7 @@ const bucketListing: Declaration = {
   actions: ['s3:ListAllMyBuckets'],
   headers: {},
   parameters: plain('prefix', 'continuation-token', 'max-buckets', 'bucket-region'),
+  pageSize: 'max-buckets',
   uses: [
     {
       actions: ['s3:ListBucket', 's3:GetBucketLocation'],

@@ -7,6 +7,7 @@ import { withCode } from '#common/testing/failures';
 import { cleanAcl } from './access/container-acl.ts';
 import { negotiateType } from './containers/listing.ts';
 import { parseRange } from './objects/range.ts';
+import { parseManifest } from './objects/slo-manifest.ts';
 import { parsePath, parseQuery } from './swift-path.ts';
 import {
   decodePercent,
@@ -147,4 +148,13 @@ describe('content negotiation and ACLs', () => {
     );
     expect(() => cleanAcl('x-container-read', '.r:')).toThrow(withCode('bad-request', /No host/));
   });
+});
+
+test.each([
+  ['lists', `[${'[],'.repeat(30_000)}0]`, 'too-large'],
+  ['numbers', `[${'0,'.repeat(60_000)}0]`, 'too-large'],
+  ['inline data that is not base64', `[{"data":"${'A'.repeat(8_000_001)}"}]`, 'bad-request'],
+  ['commas in a text', `[{"path":"\\"${','.repeat(60_000)}"}]`, 'bad-request'],
+])('a manifest of many %s is refused', (_, manifest, code) => {
+  expect(() => parseManifest(Buffer.from(manifest), 'c/o')).toThrow(withCode(code));
 });

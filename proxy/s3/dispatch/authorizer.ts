@@ -3,9 +3,11 @@
  *
  * 1. The route's target finds what the request addresses, and has the authorizer authorize it.
  * 2. The authorizer checks the route's actions, and those of the inputs that the request carries.
- * 3. The handler runs with what the target found, and sees only the declared inputs.
+ * 3. The handler runs with what the target found, within the memory budget, and sees only the
+ *    declared inputs.
  * 4. The authorizer removes the response headers that the caller may not see.
  */
+
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
 import { loadAccountState } from '../../access/account-state.ts';
@@ -29,6 +31,7 @@ import {
   type Situation,
 } from './declaration.ts';
 import { Permit, type PermitObject } from './permit.ts';
+import { runHandler } from './run-handler.ts';
 
 /** Finds and authorizes what a handler works on. */
 export type Target<T> = (authorizer: Authorizer) => Promise<T>;
@@ -51,7 +54,8 @@ export function serve<T>(
       route ??= rulesOf(declaration);
       const authorizer = new Authorizer(request, route, services);
       const subject = await target(authorizer);
-      return authorizer.shown(await handler(authorizer.view(), services, subject));
+      const handle = () => handler(authorizer.view(), services, subject);
+      return authorizer.shown(await runHandler({ declaration, request, services }, handle));
     },
   };
 }

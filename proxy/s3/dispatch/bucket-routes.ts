@@ -68,7 +68,7 @@ const { body } = inputs;
 const id = plain('id');
 const paging = plain('prefix', 'delimiter', 'encoding-type');
 
-type Others = Partial<Pick<Declaration, 'headers' | 'parameters' | 'uses'>>;
+type Others = Partial<Pick<Declaration, 'headers' | 'parameters' | 'uses' | 'pageSize'>>;
 
 /** One action on the bucket. By default the handler reads no input. */
 function simple(action: Action, handler: Operation<Container>, others: Others = {}): Served {
@@ -83,6 +83,7 @@ function configuring(action: Action, handler: Operation<Configured>, others: Oth
 
 const listingV2: Declaration = {
   actions: ['s3:ListBucket'],
+  pageSize: 'max-keys',
   headers: {},
   parameters: {
     ...paging,
@@ -96,6 +97,7 @@ const listingV2: Declaration = {
 
 const versionListing: Declaration = {
   actions: ['s3:ListBucketVersions'],
+  pageSize: 'max-keys',
   headers: {},
   parameters: {
     ...paging,
@@ -280,6 +282,7 @@ export const bucketRoutes: readonly Route[] = [
       'uploads',
       simple('s3:ListBucketMultipartUploads', listMultipartUploads, {
         parameters: { ...paging, ...plain('max-uploads', 'key-marker', 'upload-id-marker') },
+        pageSize: 'max-uploads',
       }),
     ],
     ['GetBucketVersioning', 'versioning', simple('s3:GetBucketVersioning', getBucketVersioning)],
@@ -291,6 +294,7 @@ export const bucketRoutes: readonly Route[] = [
       '',
       simple('s3:ListBucket', listObjects, {
         parameters: { ...paging, ...plain('max-keys', 'marker', 'allow-unordered') },
+        pageSize: 'max-keys',
       }),
     ],
   ]),

@@ -51,6 +51,10 @@ export interface Declaration {
   readonly shows?: Readonly<Record<string, Action>>;
   /** The request creates the object, so the inputs describe a new one. */
   readonly creates?: true;
+  /** The route is a listing, and this parameter limits its entries. */
+  readonly pageSize?: string;
+  /** The reply is an object's content, and not a document. */
+  readonly returnsObject?: true;
   /** Replaces the message of a refusal. */
   readonly refusal?: (action: Action, bucket: string) => string;
 }

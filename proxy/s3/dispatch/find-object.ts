@@ -104,12 +104,13 @@ export const onVersion: Target<FoundVersion> = async (authorizer) => {
 
 export type DocumentFacts = Pick<S3Request, 'requestLock' | 'requestTags'>;
 
+/** Ten tags of the greatest length fit, even if every character is written as a reference. */
+const factsBytesMax = 65_536;
+
 /** Conditions of policies can name what the document sets, so it is read first. */
 export function onVersionWith(parse: (document: Buffer) => DocumentFacts): Target<FoundVersion> {
   return async (authorizer) => {
-    authorizer.amend(
-      parse(await readDocument(authorizer.request, authorizer.services.settings.documentBytesMax)),
-    );
+    authorizer.amend(parse(await readDocument(authorizer.request, factsBytesMax)));
     return await onVersion(authorizer);
   };
 }

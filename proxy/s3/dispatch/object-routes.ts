@@ -60,6 +60,7 @@ const read: Declaration = {
   },
   parameters: { ...anyVersion, ...plain('partNumber', 'response-*') },
   uses: [missingKey, segments],
+  returnsObject: true,
   shows: {
     'x-amz-object-lock-mode': 's3:GetObjectRetention',
     'x-amz-object-lock-retain-until-date': 's3:GetObjectRetention',
@@ -169,9 +170,9 @@ function ofVersion(
 function ofUpload(
   action: Action,
   handler: Operation<Container>,
-  { headers = {}, parameters = {} }: Partial<Pick<Declaration, 'headers' | 'parameters'>>,
+  { parameters, ...others }: Partial<Pick<Declaration, 'headers' | 'parameters' | 'pageSize'>>,
 ): Served {
-  const declared = { headers, parameters: { ...plain('uploadId'), ...parameters } };
+  const declared = { headers: {}, ...others, parameters: { ...plain('uploadId'), ...parameters } };
   return serve({ actions: [action], ...declared }, onBucket, handler);
 }
 
@@ -190,6 +191,7 @@ export const objectRoutes: readonly Route[] = [
       'uploadId',
       ofUpload('s3:ListMultipartUploadParts', listParts, {
         parameters: plain('max-parts', 'part-number-marker'),
+        pageSize: 'max-parts',
       }),
     ],
     ['GetObject', '', serve(read, onContent, getObject)],

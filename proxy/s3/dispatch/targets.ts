@@ -14,7 +14,9 @@ import {
 import { loadAccountState } from '../../access/account-state.ts';
 import type { Action } from '../../access/action-table.ts';
 import { isAccountDisabled } from '../../access/caller.ts';
+import { rightsOf, withStatements } from '../access/bucket-rights.ts';
 import type { UsedRight } from '../access/delegation.ts';
+import type { Statement } from '../access/policy-document.ts';
 import { s3Principal } from '../access/s3-principal.ts';
 import { readDocument } from '../body/read-document.ts';
 import { documentOf } from '../config/bucket-document.ts';
@@ -87,6 +89,7 @@ export type KeyOpener = (key: string, versionId: string | undefined) => Authoriz
 
 export const onEachKey: Target<KeyOpener> = async (authorizer) => {
   const container = await authorizer.findBucket();
+  if (authorizer.request.caller === undefined) refuseWithoutGrant(authorizer, container);
   return (key, versionId) => {
     const query = new Map(versionId === undefined ? [] : [['versionId', versionId]]);
     const part = authorizer.part({ key, query });
@@ -94,6 +97,21 @@ export const onEachKey: Target<KeyOpener> = async (authorizer) => {
     return { request: part.view(), container };
   };
 };
+
+/** Spares reading the keys if nothing could let an anonymous caller delete any of them. */
+function refuseWithoutGrant({ permit }: Authorizer, container: Container): void {
+  if (rightsOf(container).policy.some(mayLetAnyoneWrite)) return;
+  // A Deny may concern only some keys.
+  const byAcl = withStatements(container, () => false);
+  const actions = ['s3:DeleteObject', 's3:DeleteObjectVersion'] as const;
+  if (!actions.some((action) => permit.may(action, byAcl, { key: '', isPrefix: true })))
+    throw new S3Failure('AccessDenied');
+}
+
+const mayLetAnyoneWrite = ({ allows, principals, actions, notActions }: Statement): boolean =>
+  allows &&
+  (principals?.everyone === true || principals?.inverted === true) &&
+  (notActions || actions.some((action) => !/^s3:(get|list)/i.test(action)));
 
 export interface Archive {
   /** For staging the archive. */

@@ -3,7 +3,7 @@ import { Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGunzip, createZstdDecompress } from 'node:zlib';
 import { extract, type Header } from 'tar-stream';
-import { Failure, messageOf } from '#common';
+import { extractionBytes, Failure, messageOf, needMemory } from '#common';
 import type { StagedBody } from '#objects';
 import { bodyBytesMax } from '../body/open-body.ts';
 import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
@@ -17,10 +17,13 @@ export interface ArchiveEntry {
 
 const entriesMax = 100_000;
 /** 16 MiB, as in MinIO. */
-const zstdWindow = { params: { [constants.ZSTD_d_windowLogMax]: 24 } };
+const windowLogMax = 24;
+const zstdWindow = { params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } };
+
+type Compression = readonly [magic: RegExp, name: string, create?: () => Transform];
 
 /** By the first bytes, in hex. */
-const compressions: readonly (readonly [RegExp, string, (() => Transform)?])[] = [
+const compressions: readonly Compression[] = [
   [/^1f8b08/, 'gzip', () => createGunzip()],
   [/^28b52ffd/, 'Zstandard', () => createZstdDecompress(zstdWindow)],
   [/^ff060000/, 'S2'],
@@ -29,7 +32,10 @@ const compressions: readonly (readonly [RegExp, string, (() => Transform)?])[] =
 ];
 
 export async function* readArchive(archive: StagedBody): AsyncGenerator<ArchiveEntry> {
-  const decompress = await decompressorOf(archive);
+  const [, name, create] = await compressionOf(archive);
+  // Any frame may ask for the largest window, whatever the first one says.
+  await needMemory(extractionBytes + (name === 'Zstandard' ? 2 ** windowLogMax : 0));
+  const decompress = create?.();
   const source = Readable.from(archive.read(), { objectMode: false });
   const entries = extract();
   const reading =
@@ -53,18 +59,19 @@ export async function* readArchive(archive: StagedBody): AsyncGenerator<ArchiveE
     throw new S3Failure('InvalidRequest', { message, cause });
   } finally {
     source.destroy();
+    decompress?.destroy();
   }
 }
 
-async function decompressorOf(archive: StagedBody): Promise<Transform | undefined> {
+async function compressionOf(archive: StagedBody): Promise<Partial<Compression>> {
   for await (const chunk of archive.read()) {
     const start = chunk.toString('hex', 0, 8);
-    const [, name, create] = compressions.find(([magic]) => magic.test(start)) ?? [];
-    if (name !== undefined && create === undefined)
-      throw notImplemented(`auto-extract of ${name}`, 'Use gzip, Zstandard or no compression');
-    return create?.();
+    const found = compressions.find(([magic]) => magic.test(start));
+    if (found !== undefined && found[2] === undefined)
+      throw notImplemented(`auto-extract of ${found[1]}`, 'Use gzip, Zstandard or no compression');
+    return found ?? [];
   }
-  return undefined;
+  return [];
 }
 
 async function* limited(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -1,6 +1,8 @@
 /** A slow copy sends whitespace, and a fast one its usual response. */
+
 import { expect, test } from 'vitest';
 import { Failure, silentLogger, VirtualClock } from '#common';
+import { withCode } from '#common/testing/failures';
 import type { S3Reply, S3Request } from '../request/request.ts';
 import { declaration, s3Document } from '../xml/write.ts';
 import { keepingAlive } from './keep-alive.ts';
@@ -38,4 +40,17 @@ test('a late failure is an error document with the status 200', async () => {
     throw new Failure('unreachable', 'no-quorum', 'Down');
   });
   expect([status, text]).toEqual([200, expect.stringContaining('<Error><Code>SlowDown</Code>')]);
+});
+
+test('a late failure aborts a response whose clients expect no error document', async () => {
+  const clock = new VirtualClock();
+  const work = clock.sleep(25_000).then(() => {
+    throw new Failure('unreachable', 'no-quorum', 'Down');
+  });
+  const reply = keepingAlive(request, { clock, log: silentLogger }, 'no error document', work);
+  const receiving = reply.then(({ body }) => Array.fromAsync(body as AsyncIterable<Buffer>));
+  await Promise.all([
+    expect(receiving).rejects.toThrow(withCode('no-quorum')),
+    clock.advance(25_000),
+  ]);
 });

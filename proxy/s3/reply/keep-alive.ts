@@ -1,9 +1,11 @@
 /**
- * Keeps the connection of a slow copy alive, as Amazon does: the status 200 and the XML declaration
- * are sent first, then whitespace, and finally the result or an error document.
+ * Keeps the connection of a slow request alive, as Amazon does: the status 200 and the XML
+ * declaration are sent first, then whitespace, and finally the result or an error document.
  */
+
 import { Buffer } from 'node:buffer';
 import type { Clock, Logger } from '#common';
+import type { Trace } from '../../exchange.ts';
 import type { Headers, S3Reply, S3Request } from '../request/request.ts';
 import { declaration } from '../xml/write.ts';
 import { errorDocument, renderedError } from './render-error.ts';
@@ -12,11 +14,15 @@ import { errorDocument, renderedError } from './render-error.ts';
 const firstMs = 20_000;
 const everyMs = 10_000;
 
-/** `work` yields a document as a string. `known` are the headers that do not depend on it. */
+/**
+ * `work` yields a document. `known` are the headers that do not depend on it. Clients look for an
+ * error document only after a copy, and would take it for an empty result elsewhere, so with
+ * `no error document` a late failure aborts the response.
+ */
 export async function keepingAlive(
-  request: Pick<S3Request, 'head' | 'requestId' | 'hostId'>,
+  request: Pick<S3Request, 'head' | 'requestId' | 'hostId'> & { readonly trace?: Trace },
   { clock, log }: { readonly clock: Clock; readonly log: Logger },
-  known: Headers,
+  known: Headers | 'no error document',
   work: Promise<S3Reply>,
 ): Promise<S3Reply> {
   const ended = Promise.allSettled([work]);
@@ -29,18 +35,23 @@ export async function keepingAlive(
       });
     });
   if (await endsWithin(firstMs)) return await work;
-  const { head, requestId, hostId } = request;
+  const { head, requestId, hostId, trace } = request;
+  if (trace !== undefined) trace.work = ended;
+  const headers = typeof known === 'object' ? known : undefined;
   const document = work.then(
     ({ body }) => String(body),
     (err: unknown) => {
-      log.warn({ err, requestId }, 'a copy failed after its response had started');
+      log.warn({ err, requestId }, 'a request failed after its response had started');
+      if (headers === undefined) return undefined;
       return errorDocument(renderedError(err), { resource: head.path, requestId, hostId });
     },
   );
   async function* body(): AsyncIterable<Buffer> {
     yield Buffer.from(declaration);
     while (!(await endsWithin(everyMs))) yield Buffer.from(' ');
-    yield Buffer.from((await document).slice(declaration.length));
+    const text = await document;
+    if (text === undefined) await work;
+    else yield Buffer.from(text.slice(declaration.length));
   }
-  return { status: 200, headers: { 'content-type': 'application/xml', ...known }, body: body() };
+  return { status: 200, headers: { 'content-type': 'application/xml', ...headers }, body: body() };
 }

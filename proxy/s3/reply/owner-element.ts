@@ -2,11 +2,11 @@
 
 import { ownerId } from '../access/owner-id.ts';
 import type { S3Services } from '../context.ts';
-import { element, wrap } from '../xml/write.ts';
+import { element, label, wrap } from '../xml/write.ts';
 
 export async function renderOwner(id: string, { findOwner }: S3Services): Promise<string> {
   const owner = await findOwner({ id });
-  return element('ID', id) + element('DisplayName', owner?.displayName ?? '');
+  return element('ID', id) + label('DisplayName', owner?.displayName ?? '');
 }
 
 export type OwnerOf = (entry: { readonly owner?: string }) => string;

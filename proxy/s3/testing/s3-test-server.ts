@@ -1,6 +1,7 @@
 /** An S3 test server over an in-memory object service, with keys for two projects. */
 
 import {
+  type Clock,
   createMetrics,
   type Logger,
   type Random,
@@ -95,6 +96,7 @@ export interface S3TestServerOptions {
   readonly proxy?: Overrides<ProxySettings>;
   /** Instead of `S3TestServer.cluster`. */
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
+  readonly clock?: Clock;
   readonly random?: Random;
   readonly firstSitePort?: number;
   readonly foreignStores?: ForeignStores;
@@ -109,11 +111,12 @@ export interface S3TestServerOptions {
 }
 
 export async function startS3TestServer(options: S3TestServerOptions = {}): Promise<S3TestServer> {
+  const { clock = systemClock } = options;
   const random = options.random ?? seededRandom(7);
   const settings: ProxySettings = settingsWith(proxySettings, options.proxy);
-  const cluster = createMemoryCluster(seededRandom(1), systemClock);
+  const cluster = createMemoryCluster(seededRandom(1), clock);
   const { requests, firstSitePort } = options;
-  const shared = { clock: systemClock, log: options.log ?? silentLogger, random, requests };
+  const shared = { clock, log: options.log ?? silentLogger, random, requests };
   const { audit, importHost } = options;
   const authenticator = { ...testAuthenticator, ...options.authenticator };
   const { tables, blobs } = options.store ?? cluster;

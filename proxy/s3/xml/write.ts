@@ -22,6 +22,17 @@ export function escapeXml(text: string): string {
   );
 }
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what XML 1.0 forbids.
+const forbidden = /[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff\ud800-\udfff]/u;
+
+/** False if a strict parser would refuse the whole document for this text. */
+export const isXmlText = (text: string): boolean => !forbidden.test(text);
+
+/** For a text that people read and no request repeats, such as a display name. */
+export function label(name: string, text: string): string {
+  return element(name, text.split(forbidden).join('\ufffd'));
+}
+
 export function element(name: string, text: string | number | boolean): string {
   return typeof text === 'string'
     ? `<${name}>${escapeXml(text)}</${name}>`

@@ -7,7 +7,8 @@ import { withBound } from '../../access/names/holders.ts';
 import { accountAclNames } from '../../access/names/named-documents.ts';
 import type { Reply } from '../../exchange.ts';
 import { cleanAccountAcl, domainOf } from '../access/account-acl.ts';
-import { listingReply, readFormat, readRange, renderContainers } from '../containers/listing.ts';
+import { containerStyle, listingReply, readFormat, readRange } from '../containers/listing.ts';
+import { byName, pagedListing } from '../containers/paged-listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
 import { htmlHeaders, htmlType, page, refusal } from '../refusal.ts';
 import { applyQuoting, writeQuoting } from '../stages/etag-quoter.ts';
@@ -82,16 +83,14 @@ export const getAccount: Operation<SwiftRequest> = async (request, services) => 
       headers: { ...headers, 'Content-Type': `${format}; charset=utf-8`, Vary: 'Accept' },
     };
   const usage = format !== 'text/plain';
-  const page =
-    range.limit === 0
-      ? { entries: [] }
-      : await services.objects.accounts.listContainers(path.account, { ...range, usage });
-  turnOf(request).listed(page.entries.length);
-  const body = await renderContainers(
-    { clock: services.clock, format },
-    path.account,
-    page.entries,
-  );
+  const read = async (limit: number, marker: string | undefined) => {
+    const part = { ...range, usage, limit, ...(marker === undefined ? {} : { marker }) };
+    const page = await services.objects.accounts.listContainers(path.account, part);
+    turnOf(request).listed(page.entries.length);
+    return byName(page);
+  };
+  const style = containerStyle(format, path.account);
+  const body = await pagedListing(services.clock, { limit: range.limit, read }, style);
   return listingReply(format, body, headers);
 };
 

@@ -1,7 +1,13 @@
 /** Containers: GET, HEAD, PUT, POST, DELETE. */
 
 import { isFailure } from '#common';
-import { type Container, findBuiltInPolicy, type ObjectListEntry, regionsOf } from '#objects';
+import {
+  type Container,
+  findBuiltInPolicy,
+  type ObjectListEntry,
+  type Page,
+  regionsOf,
+} from '#objects';
 import { withBound } from '../../access/names/holders.ts';
 import {
   findKeySetter,
@@ -25,13 +31,8 @@ import { httpDate, timestamp } from '../text.ts';
 import { applyFields, bindAcls, writeFields } from './container-fields.ts';
 import { listFolder } from './list-folder.ts';
 import { versionsReply } from './list-versions.ts';
-import {
-  type ListingRange,
-  listingReply,
-  readFormat,
-  readRange,
-  renderObjects,
-} from './listing.ts';
+import { type ListingRange, listingReply, objectStyle, readFormat, readRange } from './listing.ts';
+import { byName, pagedListing } from './paged-listing.ts';
 import { hasVersioningHeader, writeVersioning } from './versions-enabled.ts';
 import { writeLocation } from './versions-location.ts';
 
@@ -88,9 +89,14 @@ export const getContainer: Operation<ContainerRequest, Container> = async (
       status: 204,
       headers: { ...headers, 'Content-Type': `${format}; charset=utf-8`, Vary: 'Accept' },
     };
-  const entries = range.limit === 0 ? [] : await listed(request, services, container, range);
-  turnOf(request).listed(entries.length);
-  const body = await renderObjects({ clock: services.clock, format }, container, entries);
+  const read = async (limit: number, marker: string | undefined) => {
+    const part = { ...range, limit, ...(marker === undefined ? {} : { marker }) };
+    const page = await listed(request, services, container, part);
+    turnOf(request).listed(page.entries.length);
+    return byName(page);
+  };
+  const style = objectStyle(format, container);
+  const body = await pagedListing(services.clock, { limit: range.limit, read }, style);
   return listingReply(format, body, headers);
 };
 
@@ -99,9 +105,10 @@ async function listed(
   { objects }: OperationServices,
   container: Container,
   range: ListingRange,
-): Promise<readonly ObjectListEntry[]> {
-  if (query.has('path')) return await listFolder(objects, container, range);
-  return (await objects.containers.list(container, range)).entries;
+): Promise<Page<ObjectListEntry>> {
+  if (!query.has('path')) return await objects.containers.list(container, range);
+  const entries = await listFolder(objects, container, range);
+  return { entries, more: entries.length >= range.limit };
 }
 
 async function requestedPolicy(

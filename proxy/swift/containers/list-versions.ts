@@ -1,6 +1,6 @@
 /** `GET container?versions`: all object versions and delete markers, as JSON. */
 
-import { Buffer } from 'node:buffer';
+import { compareUtf8, pageEntriesMax } from '#common';
 import {
   type Container,
   type ListVersions,
@@ -13,9 +13,10 @@ import { deleteMarkerType, isVersionId } from '../objects/version-id.ts';
 import { htmlHeaders, refusal } from '../refusal.ts';
 import { type ContainerRequest, type OperationServices, turnOf } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
-import { type ListingRange, listingMax, negotiateType } from './listing.ts';
+import { jsonFrame, type ListingRange, negotiateType } from './listing.ts';
+import { pagedListing } from './paged-listing.ts';
 
-/** A reversed listing is read forward first, and is rejected beyond this size. */
+/** Each page of a reversed listing is read forward, and is rejected beyond this many entries. */
 const reversedMax = 100_000;
 
 export async function versionsReply(
@@ -42,9 +43,19 @@ export async function versionsReply(
     throw refusal('bad-request', 'invalid version_marker param', htmlHeaders);
   if (/[0-9.]/.test(range.delimiter ?? ''))
     throw refusal('bad-request', 'invalid delimiter param', htmlHeaders);
-  const entries = await readEntries(services, container, { ...range, versionMarker });
-  turnOf(request).listed(entries.length);
-  const body = Buffer.from(`[${entries.map(versionJson).join(', ')}]`);
+  const read = async (limit: number, after: Partial<VersionRange> | undefined) => {
+    const part = { ...range, versionMarker, ...after, limit };
+    const entries = await readEntries(services, container, part);
+    turnOf(request).listed(entries.length);
+    const last = entries[limit - 1];
+    const next = last && {
+      marker: nameOf(last),
+      versionMarker: last.name === undefined ? undefined : last.position,
+    };
+    return { entries, next };
+  };
+  const style = { frame: jsonFrame, render: versionJson };
+  const body = await pagedListing(services.clock, { limit: range.limit, read }, style);
   const type = 'application/json; charset=utf-8';
   return { status: 200, headers: { ...headers, 'Content-Type': type, Vary: 'Accept' }, body };
 }
@@ -58,7 +69,6 @@ async function readEntries(
   container: Container,
   range: VersionRange,
 ): Promise<readonly VersionListEntry[]> {
-  if (range.limit === 0) return [];
   if (range.reverse === true) return await readReversed(services, container, range);
   const { marker, versionMarker, prefix, delimiter, limit, endMarker } = range;
   const entries: VersionListEntry[] = [];
@@ -130,35 +140,38 @@ async function readReversed(
   range: VersionRange,
 ): Promise<readonly VersionListEntry[]> {
   const { prefix, delimiter, marker, versionMarker, endMarker, limit } = range;
-  const all: VersionListEntry[] = [];
+  // Only the entries just before the marker are kept.
+  const before: VersionListEntry[] = [];
+  const ofMarker: VersionListEntry[] = [];
+  let count = 0;
   for await (const entry of listForward(services, container, {
     ...(prefix === undefined ? {} : { prefix }),
     ...(delimiter === undefined ? {} : { delimiter }),
-    limit: listingMax,
+    limit: pageEntriesMax,
   })) {
-    all.push(entry);
-    if (all.length > reversedMax)
+    if (++count > reversedMax)
       throw refusal(
         'bad-request',
         'Too many versions to list in reverse order. Narrow the listing with a prefix, or omit reverse.',
         htmlHeaders,
       );
+    const order = marker === undefined ? -1 : compareUtf8(nameOf(entry), marker);
+    if (order > 0) break;
+    if (endMarker !== undefined && compareUtf8(nameOf(entry), endMarker) <= 0) continue;
+    if (order === 0 && isVersion(entry, versionMarker)) {
+      before.push(...ofMarker);
+      break;
+    }
+    const kept = order === 0 ? ofMarker : before;
+    if (kept.push(entry) > limit) kept.shift();
   }
-  all.reverse();
-  const nameOf = (entry: VersionListEntry) => entry.name ?? entry.prefix;
-  let from = 0;
-  if (marker !== undefined) {
-    from = all.findIndex((entry) => nameOf(entry) < marker);
-    if (from < 0) from = all.length;
-    const exact = all.findIndex(
-      (entry) => entry.name === marker && entry.versionId === versionMarker,
-    );
-    if (versionMarker !== undefined && exact >= 0) from = exact + 1;
-  }
-  const rest = all.slice(from);
-  const end = endMarker === undefined ? -1 : rest.findIndex((entry) => nameOf(entry) <= endMarker);
-  return (end < 0 ? rest : rest.slice(0, end)).slice(0, limit);
+  return before.reverse().slice(0, limit);
 }
+
+const nameOf = (entry: VersionListEntry): string => entry.name ?? entry.prefix;
+
+const isVersion = (entry: VersionListEntry, marker: string | undefined): boolean =>
+  entry.name !== undefined && (entry.versionId === marker || entry.position === marker);
 
 function versionJson(entry: VersionListEntry): string {
   if (entry.name === undefined) return `{"subdir": ${jsonText(entry.prefix)}}`;

@@ -1,6 +1,6 @@
 /** Parses listing parameters, and renders listings as text, JSON or XML. */
-import type { Buffer } from 'node:buffer';
-import type { Clock } from '#common';
+
+import { Buffer } from 'node:buffer';
 import {
   type Container,
   type ContainerListEntry,
@@ -12,11 +12,13 @@ import {
   type ObjectSummary,
 } from '#objects';
 import type { Exchange, Reply } from '../../exchange.ts';
-import { type ListingFrame, renderListing } from '../../render-listing.ts';
+import type { ListingFrame } from '../../render-listing.ts';
+import { isXmlText } from '../../s3/xml/write.ts';
 import { locationOf } from '../objects/object-path.ts';
 import { htmlHeaders, refusal } from '../refusal.ts';
 import type { Query } from '../swift-path.ts';
 import { isoTime, isTrue, jsonText } from '../text.ts';
+import type { ListingBody, ListingStyle } from './paged-listing.ts';
 
 export const listingMax = 10_000;
 
@@ -167,7 +169,7 @@ function objectXml(entry: ObjectListEntry): string {
   return `<object><name>${xmlText(entry.name)}</name><hash>${entry.etag}</hash><bytes>${entry.size}</bytes><content_type>${xmlText(entry.contentType)}</content_type><last_modified>${isoTime(entry.modifiedUs)}</last_modified></object>`;
 }
 
-const jsonFrame: ListingFrame = { open: '[', separator: ', ', close: ']' };
+export const jsonFrame: ListingFrame = { open: '[', separator: ', ', close: ']' };
 const textFrame: ListingFrame = { open: '', separator: '', close: '' };
 
 function lineOf(entry: { readonly name?: string; readonly prefix?: string }): string {
@@ -176,21 +178,15 @@ function lineOf(entry: { readonly name?: string; readonly prefix?: string }): st
 
 const xmlHead = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-export interface Rendering {
-  readonly clock: Clock;
-  readonly format: ListingFormat;
-}
-
-export function renderObjects(
-  { clock, format }: Rendering,
+export function objectStyle(
+  format: ListingFormat,
   container: Pick<Container, 'account' | 'name'>,
-  entries: readonly ObjectListEntry[],
-): Promise<Buffer> {
+): ListingStyle<ObjectListEntry> {
   if (format === 'application/json')
-    return renderListing(clock, entries, (entry) => objectJson(entry, container), jsonFrame);
-  if (format === 'text/plain') return renderListing(clock, entries, lineOf, textFrame);
+    return { frame: jsonFrame, render: (entry) => objectJson(entry, container) };
+  if (format === 'text/plain') return { frame: textFrame, render: lineOf };
   const open = `${xmlHead}<container name="${xmlText(container.name)}">`;
-  return renderListing(clock, entries, objectXml, { open, separator: '', close: '</container>' });
+  return { frame: { open, separator: '', close: '</container>' }, render: objectXml };
 }
 
 function containerJson(entry: ContainerListEntry): string {
@@ -199,28 +195,28 @@ function containerJson(entry: ContainerListEntry): string {
 }
 
 function containerXml(entry: ContainerListEntry): string {
+  if (!isXmlText(entry.name ?? entry.prefix)) return '';
   if (entry.name === undefined) return `<subdir name="${xmlText(entry.prefix)}" />\n`;
   return `<container><name>${xmlText(entry.name)}</name><count>${entry.objects}</count><bytes>${entry.bytes}</bytes><last_modified>${isoTime(entry.modifiedUs)}</last_modified><storage_policy>${xmlText(entry.policy)}</storage_policy></container>\n`;
 }
 
-export function renderContainers(
-  { clock, format }: Rendering,
+export function containerStyle(
+  format: ListingFormat,
   account: string,
-  entries: readonly ContainerListEntry[],
-): Promise<Buffer> {
-  if (format === 'application/json') return renderListing(clock, entries, containerJson, jsonFrame);
-  if (format === 'text/plain') return renderListing(clock, entries, lineOf, textFrame);
+): ListingStyle<ContainerListEntry> {
+  if (format === 'application/json') return { frame: jsonFrame, render: containerJson };
+  if (format === 'text/plain') return { frame: textFrame, render: lineOf };
   const open = `${xmlHead}<account name="${xmlText(account)}">\n`;
-  return renderListing(clock, entries, containerXml, { open, separator: '', close: '</account>' });
+  return { frame: { open, separator: '', close: '</account>' }, render: containerXml };
 }
 
 /** 204 for an empty text listing, 200 otherwise. */
 export function listingReply(
   format: ListingFormat,
-  body: Buffer,
+  body: ListingBody,
   headers: Record<string, string | number>,
 ): Reply {
-  const status = format === 'text/plain' && body.length === 0 ? 204 : 200;
+  const status = format === 'text/plain' && Buffer.isBuffer(body) && body.length === 0 ? 204 : 200;
   return {
     status,
     headers: { ...headers, 'Content-Type': `${format}; charset=utf-8`, Vary: 'Accept' },

@@ -1,5 +1,7 @@
 /** Renders a static web listing in Swift's markup, so that existing style sheets work. */
+
 import { encodePercent } from '../text.ts';
+import type { ListingStyle } from './paged-listing.ts';
 
 export interface WebListingOptions {
   readonly label: string;
@@ -9,8 +11,10 @@ export interface WebListingOptions {
   readonly index: string;
 }
 
-export interface ListingPage extends WebListingOptions {
-  readonly entries: readonly Readonly<Record<string, unknown>>[];
+/** An entry of a JSON listing. */
+export type WebEntry = Readonly<Record<string, unknown>>;
+
+export interface WebListing extends WebListingOptions {
   /** Appended to every link: empty, or starting with `?`. */
   readonly query: string;
   /** The visible prefix. No link leads above it. */
@@ -72,8 +76,8 @@ function row(classes: string, name: string, size: string, date: string): string 
 
 const blank = '&nbsp;';
 
-export function listingPage(page: ListingPage): string {
-  const { entries, prefix, label, top } = page;
+export function webStyle(page: WebListing): ListingStyle<WebEntry> {
+  const { prefix, label, top } = page;
   const query = html(page.query);
   const short = (name: unknown) => String(name).slice(prefix.length);
   const link = (name: string) => `<a href="${encodePercent(name)}${query}">${html(name)}</a>`;
@@ -82,20 +86,16 @@ export function listingPage(page: ListingPage): string {
     prefix === '' || !above.startsWith(top)
       ? ''
       : row('id="parent" class="item"', `<a href="../${query}">../</a>`, blank, blank);
-  const folders = entries
-    .filter(({ subdir }) => subdir !== undefined)
-    .map(({ subdir }) => row('class="item subdir"', link(short(subdir)), blank, blank));
-  const files = entries
-    .filter(({ name }) => name !== undefined)
-    .map(({ name, content_type: type, bytes, last_modified: modified }) => {
-      const classes = String(type)
-        .split('/')
-        .map((part) => `type-${html(part.toLowerCase())}`);
-      const date = html(String(modified)).split('.')[0]?.replace('T', ' ') ?? '';
-      const size = readableSize(Number(bytes));
-      return row(`class="item ${classes.join(' ')}"`, link(short(name)), size, date);
-    });
-  return `${head(page)} <body>
+  const render = ({ subdir, name, content_type: type, bytes, last_modified: at }: WebEntry) => {
+    if (subdir !== undefined) return row('class="item subdir"', link(short(subdir)), blank, blank);
+    const classes = String(type)
+      .split('/')
+      .map((part) => `type-${html(part.toLowerCase())}`);
+    const date = html(String(at)).split('.')[0]?.replace('T', ' ') ?? '';
+    const size = readableSize(Number(bytes));
+    return row(`class="item ${classes.join(' ')}"`, link(short(name)), size, date);
+  };
+  const open = `${head(page)} <body>
   <h1 id="title">Listing of ${html(label)}</h1>
   <table id="listing">
    <tr id="heading">
@@ -103,10 +103,8 @@ export function listingPage(page: ListingPage): string {
     <th class="colsize">Size</th>
     <th class="coldate">Date</th>
    </tr>
-${parent}${folders.join('')}${files.join('')}  </table>
- </body>
-</html>
-`;
+${parent}`;
+  return { render, frame: { open, separator: '', close: '  </table>\n </body>\n</html>\n' } };
 }
 
 /** `5Mi`: to the nearest whole of the largest unit that it reaches. */

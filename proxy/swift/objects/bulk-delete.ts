@@ -42,9 +42,9 @@ async function readNames({ exchange }: SwiftRequest): Promise<readonly Target[]>
     throw refusal('length-required');
   const text = asUtf8(await exchange.body.whole(listBytesMax)).toString('latin1');
   const names: string[] = [];
-  for (const line of text.split('\n')) {
+  // Empty lines are not counted, so they must not be collected.
+  for (const [line] of text.matchAll(/[^\t-\r ][^\n]*/g)) {
     const encoded = trimBlanks(line);
-    if (encoded === '') continue;
     if (encoded.length > lineBytesMax * 3) throw refusal('bad-request', 'Invalid File Name');
     if (encoded.includes('\r'))
       throw refusal(

@@ -1,13 +1,12 @@
 /** `PUT …?extract-archive=tar|tar.gz|tar.bz2`: stores each file by a subrequest. */
 
 import { Buffer } from 'node:buffer';
-import { Readable, type Transform } from 'node:stream';
+import { Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
 import { extract, type Header as TarHeader } from 'tar-stream';
-import unbzip2 from 'unbzip2-stream';
-import { isFailure, messageOf } from '#common';
+import { extractionBytes, isFailure, messageOf, needMemory } from '#common';
 import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
@@ -21,11 +20,12 @@ import {
 } from '../swift-request.ts';
 import { encodePercent, toHeader } from '../text.ts';
 import { type ReportFormat, renderReport, reportFormat } from './bulk-report.ts';
+import { bunzip2, bunzip2Bytes } from './bunzip2.ts';
 
-const forms = new Map<string, () => NodeJS.ReadWriteStream | undefined>([
-  ['tar', () => undefined],
-  ['tar.gz', () => createGunzip()],
-  ['tar.bz2', () => unbzip2()],
+const forms = new Map<string, { readonly bytes: number; readonly create?: () => Duplex }>([
+  ['tar', { bytes: 0 }],
+  ['tar.gz', { bytes: 0, create: () => createGunzip() }],
+  ['tar.bz2', { bytes: bunzip2Bytes, create: () => Duplex.from(bunzip2) }],
 ]);
 
 const shownPathMax = 1024 + 256 + 2;
@@ -43,13 +43,13 @@ export async function extractArchive(
     throw refusal('length-required');
   const format = reportFormat(exchange);
   const job = new Extraction(request, next, services);
+  if (isAnonymous(request)) return job.stopped(format, refusal('unauthorized'));
+  await needMemory(extractionBytes + unpack.bytes);
   const archive = extract();
   const source = Readable.from(exchange.body, { objectMode: false });
-  const unpacked = unpack();
+  const unpacked = unpack.create?.();
   const reading =
-    unpacked === undefined
-      ? pipeline(source, archive)
-      : pipeline(source, unpacked as Transform, archive);
+    unpacked === undefined ? pipeline(source, archive) : pipeline(source, unpacked, archive);
   // The failure surfaces below, where the entries are awaited.
   reading.catch(() => undefined);
   try {
@@ -70,6 +70,10 @@ export async function extractArchive(
     source.destroy();
   }
 }
+
+/** Such a caller could store no file, and skipped entries would be decompressed for nothing. */
+const isAnonymous = ({ caller }: SwiftRequest): boolean =>
+  caller.identity === undefined && caller.grant === undefined;
 
 async function* chunksOf(entry: AsyncIterable<unknown>): AsyncIterable<Buffer> {
   for await (const chunk of entry) if (Buffer.isBuffer(chunk)) yield chunk;

@@ -1,6 +1,7 @@
 /** Validates the JSON manifest of a static large object, and renders it for `format=raw`. */
 
 import { Buffer } from 'node:buffer';
+import { hasMoreValues } from '#common/http/json-values';
 import type { ManifestSegment } from '#objects';
 import { repeatedKey } from '../../repeated-key.ts';
 import { htmlHeaders, refusal } from '../refusal.ts';
@@ -8,6 +9,8 @@ import { textOfBody } from '../text-of-body.ts';
 import type { ByteRange } from './range.ts';
 
 export const segmentsMax = 1_000;
+/** A segment has up to five. Parsing takes about 100 bytes for each, however short it is. */
+const valuesMax = 50_000;
 
 export type DeclaredSegment =
   | {
@@ -24,12 +27,16 @@ export type DeclaredSegment =
 
 const pathKeys = new Set(['path', 'etag', 'size_bytes', 'range']);
 const dataKeys = new Set(['data']);
-const base64Form = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}={0,2}|[A-Za-z0-9+/]{3}=?)?$/;
 export const segmentRangeForm = /^(?:(\d+)-(\d+)?|-(\d+))$/;
 
 /** Throws one refusal that names every problem. `own` is the manifest's own `container/object`. */
 export function parseManifest(body: Buffer, own: string): readonly DeclaredSegment[] {
   const text = textOfBody(body, 'The manifest');
+  if (hasMoreValues(text, valuesMax))
+    throw refusal(
+      'too-large',
+      `The manifest has more than ${valuesMax} JSON values. Join inline segments, or nest manifests.\n`,
+    );
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -81,8 +88,15 @@ function parseEntry(entry: unknown, own: string, isLast: boolean): DeclaredSegme
   return isData ? parseData(values.data) : parseReference(values, own, isLast);
 }
 
+/** Padding is optional. A pattern with a repeated group would overflow its stack on long data. */
+function isBase64(text: string): boolean {
+  const end = text.search(/[^A-Za-z0-9+/]|$/);
+  const padding = [/^$/, undefined, /^={0,2}$/, /^=?$/][end % 4];
+  return padding?.test(text.slice(end)) === true;
+}
+
 function parseData(data: unknown): DeclaredSegment | string {
-  if (typeof data !== 'string' || !base64Form.test(data)) return 'data must be valid base64';
+  if (typeof data !== 'string' || !isBase64(data)) return 'data must be valid base64';
   const bytes = Buffer.from(data, 'base64');
   if (bytes.length < 1) return 'too small; each segment must be at least 1 byte.';
   return { data: bytes.toString('base64') };

@@ -4,10 +4,11 @@ import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Fields } from '#objects';
 import type { Reply } from '../../exchange.ts';
-import { xmlText } from '../containers/listing.ts';
-import { listingPage, refusedListingPage } from '../containers/web-listing.ts';
+import { listingMax, xmlText } from '../containers/listing.ts';
+import { pagedListing } from '../containers/paged-listing.ts';
+import { refusedListingPage, type WebEntry, webStyle } from '../containers/web-listing.ts';
 import { preauthorize } from '../dispatch/authorizer.ts';
-import { isSuccess, page, renderingFailures } from '../refusal.ts';
+import { isSuccess, page, refusal, renderingFailures } from '../refusal.ts';
 import { isVisitAtApi, redirectToSite } from '../site-origin.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import {
@@ -229,7 +230,7 @@ async function list({ request, next }: Context, query: SwiftRequest['query']): P
   return await renderingFailures(() => next(inner));
 }
 
-function entriesOf({ body }: Reply): readonly Record<string, unknown>[] {
+function entriesOf({ body }: Reply): readonly WebEntry[] {
   if (!Buffer.isBuffer(body) || body.length === 0) return [];
   const parsed: unknown = JSON.parse(body.toString());
   return Array.isArray(parsed) ? parsed : [];
@@ -242,23 +243,31 @@ async function listing(context: Context, prefix: string): Promise<Reply> {
   const about = { label, prefix, css: site.css, index: site.index };
   if (!site.listings)
     return await errorReply(context, { ...page(404), body: refusedListingPage(about) });
-  const query = new Map<string, string>(folderQuery);
-  if (prefix !== '') query.set('prefix', prefix);
-  const reply = await list(context, query);
-  if (!isSuccess(reply)) return await errorReply(context, reply);
-  const entries = entriesOf(reply);
-  if (prefix !== '' && entries.length === 0) return await errorReply(context, page(404));
+  let refused: Reply | undefined;
+  const read = async (limit: number, marker: string | undefined) => {
+    const range = Object.entries({ prefix, marker: marker ?? '', limit: String(limit) });
+    const reply = await list(context, new Map([...folderQuery, ...range]));
+    const entries = isSuccess(reply) ? entriesOf(reply) : [];
+    if (!isSuccess(reply) && marker !== undefined) throw refusal('unavailable');
+    if (!isSuccess(reply)) refused = reply;
+    else if (prefix !== '' && marker === undefined && entries.length === 0) refused = page(404);
+    const last = entries[limit - 1];
+    const isFile = ({ subdir }: WebEntry) => Number(subdir === undefined);
+    return {
+      entries: entries.toSorted((a, b) => isFile(a) - isFile(b)),
+      next: last && String(last.name ?? last.subdir),
+    };
+  };
   const headers = { 'Content-Type': 'text/html; charset=UTF-8' };
   const signed = request.caller.grant;
   const links = {
     query: signed === undefined ? '' : signedQuery(request),
     top: signed?.prefix ?? '',
   };
-  return forFolder(context, {
-    status: 200,
-    headers,
-    body: listingPage({ ...about, ...links, entries }),
-  });
+  const style = webStyle({ ...about, ...links });
+  const body = await pagedListing(context.services.clock, { limit: listingMax, read }, style);
+  if (refused !== undefined) return await errorReply(context, refused);
+  return forFolder(context, { status: 200, headers, body });
 }
 
 function signedQuery({ query }: SwiftRequest): string {

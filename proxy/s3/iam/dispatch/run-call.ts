@@ -1,5 +1,7 @@
 /** Runs a signed call of IAM or STS. It is the only way to their handlers. */
-import { assert } from '#common';
+
+import { assert, buildAnswer, listingBytes } from '#common';
+import { heldBytesOf } from '../../../build-reply.ts';
 import { accountActions } from '../actions/account-actions.ts';
 import { groupActions } from '../actions/group-actions.ts';
 import { roleActions } from '../actions/role-actions.ts';
@@ -31,8 +33,12 @@ export async function runCall(name: string, call: Call, sent: readonly string[])
   const handler = handlers[name];
   assert(declaration !== undefined && handler !== undefined, 'a call is declared and handled');
   const grounds = await authorizeCall(call, declaration, sent);
-  const inner = await handler(viewOf({ ...call, grounds }, declaration));
-  if (Object.hasOwn(iamDeclarations, name) && !/^(Get|List)/.test(name))
-    await call.accounts.changed(call.caller.account);
+  const handle = async () => await handler(viewOf({ ...call, grounds }, declaration));
+  if (/^(Get|List)/.test(name)) {
+    const workBytes = /^(List|GetGroup$|GetAccountSummary)/.test(name) ? listingBytes() : 0;
+    return await buildAnswer(handle, { workBytes, bytesOf: heldBytesOf });
+  }
+  const inner = await handle();
+  if (Object.hasOwn(iamDeclarations, name)) await call.accounts.changed(call.caller.account);
   return inner;
 }

@@ -5,7 +5,8 @@
 
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { isFailure } from '#common';
+import { buildAnswer, isFailure, listingBytes } from '#common';
+import { heldBytesOf } from '../../../build-reply.ts';
 import { DeclaredInputs, DeclaredNames } from '../../../declared-inputs.ts';
 import { readDocument, textOf } from '../../body/read-document.ts';
 import type { Dispatch, DispatchServices } from '../../context.ts';
@@ -185,17 +186,20 @@ async function run(
     },
   };
   const isIamChange = changes !== undefined && changes[0] !== 'bucket';
-  const result = await operation.run(call).catch(async (error: unknown) => {
-    // An operation of several steps may have changed something before it failed.
-    if (isIamChange) await accounts.changed(caller.account);
-    throw error;
-  });
+  const answer = async (): Promise<string | undefined> => JSON.stringify(await operation.run(call));
+  const cost = { workBytes: listingBytes(), bytesOf: heldBytesOf };
+  const json = await (head.method === 'GET' ? buildAnswer(answer, cost) : answer()).catch(
+    async (error: unknown) => {
+      // An operation of several steps may have changed something before it failed.
+      if (isIamChange) await accounts.changed(caller.account);
+      throw error;
+    },
+  );
   if (isIamChange) {
     await accounts.noteNumber(caller.account);
     await accounts.changed(caller.account);
   }
-  if (result === undefined) return emptyReply(status);
-  const json = JSON.stringify(result);
+  if (json === undefined) return emptyReply(status);
   if (encrypts !== 'response' && encrypts !== 'both') return jsonReply(200, json);
   const body = await encryptBody(Buffer.from(json), secret, random, algorithm);
   return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body };

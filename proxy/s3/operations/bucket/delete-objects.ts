@@ -3,24 +3,28 @@
 import { compareUtf8, inParallel, isFailure, Pacer } from '#common';
 import type { DeleteOutcome, WriteConditions } from '#objects';
 import { costs } from '../../../admission/costs.ts';
+import { renderListing } from '../../../render-listing.ts';
 import { readDocument } from '../../body/read-document.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import type { AuthorizedKey, KeyOpener } from '../../dispatch/targets.ts';
+import { keepingAlive } from '../../reply/keep-alive.ts';
 import { storedEtag } from '../../reply/manifest-etag.ts';
 import { renderedError } from '../../reply/render-error.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import { keyBytesMax } from '../../request/address.ts';
 import { bareEtag, parseSeconds } from '../../request/conditions.ts';
+import type { S3Reply, S3Request } from '../../request/request.ts';
 import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml, type XmlNode } from '../../xml/parse.ts';
 import { isTrue, malformedXml } from '../../xml/schema.ts';
-import { element, optionalElement, s3Document, wrap } from '../../xml/write.ts';
+import { element, optionalElement, s3Frame, wrap } from '../../xml/write.ts';
 import { removeObject } from '../object/delete-object.ts';
 
 const keysMax = 1000;
 /** XML escapes a byte of a key with up to six, as in `&quot;`. The rest is for the other fields. */
 const entryBytesMax = 6 * keyBytesMax + 512;
+const echoedLengthMax = keyBytesMax + 256;
 
 interface Victim {
   readonly key: string;
@@ -28,43 +32,78 @@ interface Victim {
   readonly conditions: WriteConditions | undefined;
 }
 
-type Outcome = { readonly done: DeleteOutcome } | { readonly thrown: unknown };
+interface Bulk {
+  readonly victims: readonly Victim[];
+  readonly quiet: boolean;
+}
+
+interface Failed {
+  /** Rendered, because an exception holds its stack. */
+  readonly error: { readonly code: string; readonly message: string };
+}
+
+type Outcome = { readonly done: DeleteOutcome } | Failed;
+
+function failed(thrown: unknown): Failed {
+  const { code, message } = renderedError(thrown);
+  return { error: { code, message } };
+}
 
 export const deleteObjects: Operation<KeyOpener> = async (request, services, open) => {
-  const bytesMax = Math.max(services.settings.documentBytesMax, keysMax * entryBytesMax);
+  const bulk = await readBulk(request, services);
+  // An anonymous caller who may delete nothing gets one error instead of one per key.
+  if (request.caller === undefined && !(await mayDeleteAny(bulk, services, open)))
+    throw new S3Failure('AccessDenied');
+  const deleting = deleteAll(request, services, { ...bulk, open });
+  return await keepingAlive(request, services, 'no error document', deleting);
+};
+
+async function readBulk(request: S3Request, { settings }: S3Services): Promise<Bulk> {
+  const bytesMax = Math.max(settings.documentBytesMax, keysMax * entryBytesMax);
   const document = await readDocument(request, bytesMax);
   if (document.length === 0) throw new S3Failure('MissingRequestBodyError');
   const root = parseXml(document, xmlSchemas.deleteObjects);
-  const quiet = isTrue(root.childText('Quiet'));
   const nodes = root.children('Object');
   if (nodes.length > keysMax) throw malformedXml(`a request can delete at most ${keysMax} objects`);
-  const victims = nodes.map(parseVictim);
-  const deletions: Deletion[] = [];
-  const pacer = new Pacer(services.clock);
+  return { victims: nodes.map(parseVictim), quiet: isTrue(root.childText('Quiet')) };
+}
+
+async function mayDeleteAny({ victims }: Bulk, { clock }: S3Services, open: KeyOpener) {
+  const pacer = new Pacer(clock);
   for (const victim of victims) {
     await pacer.pause();
-    deletions.push(deletionOf(victim, open));
+    if (!('error' in deletionOf(victim, open))) return true;
   }
-  // An anonymous caller who may delete nothing gets one error instead of one per key.
-  if (request.caller === undefined && deletions.every((deletion) => 'thrown' in deletion))
-    throw new S3Failure('AccessDenied');
-  const outcomes: Outcome[] = new Array(victims.length);
-  const { deletesInFlightMax } = services.settings;
+  return false;
+}
+
+/** Each key is authorized in its turn, since an authorized key takes far more memory. */
+async function deleteAll(
+  { turn }: S3Request,
+  services: S3Services,
+  { victims, quiet, open }: Bulk & { readonly open: KeyOpener },
+): Promise<S3Reply> {
+  const { clock, settings } = services;
+  const outcomes = new Map<Victim, Outcome>();
+  const pacer = new Pacer(clock);
   // Neighboring keys share their scans of the version table.
-  const keyAt = (at: number) => victims[at]?.key ?? '';
-  const byKey = [...deletions.entries()].sort(([a], [b]) => compareUtf8(keyAt(a), keyAt(b)));
-  await inParallel(byKey, deletesInFlightMax, async ([at, deletion]) => {
-    outcomes[at] =
-      'thrown' in deletion
+  const byKey = victims.toSorted((a, b) => compareUtf8(a.key, b.key));
+  await inParallel(byKey, settings.deletesInFlightMax, async (victim) => {
+    await pacer.pause();
+    const deletion = deletionOf(victim, open);
+    outcomes.set(
+      victim,
+      'error' in deletion
         ? deletion
-        : await request.turn.part(costs.write, () => deleteOne(deletion, services));
+        : await turn.part(costs.write, () => deleteOne(deletion, services)),
+    );
   });
-  const shown = victims.map((victim, at) => {
-    const outcome = outcomes[at];
+  const shown = (victim: Victim) => {
+    const outcome = outcomes.get(victim);
     return outcome === undefined ? '' : render(victim, outcome, quiet);
-  });
-  return xmlReply(200, s3Document('DeleteResult', shown.join('')));
-};
+  };
+  return xmlReply(200, await renderListing(clock, victims, shown, s3Frame('DeleteResult', '')));
+}
 
 function parseVictim(node: XmlNode): Victim {
   const key = node.childText('Key') ?? '';
@@ -90,7 +129,7 @@ function parseVictim(node: XmlNode): Victim {
   };
 }
 
-type Deletion = (AuthorizedKey & Victim) | { readonly thrown: unknown };
+type Deletion = (AuthorizedKey & Victim) | Failed;
 
 function deletionOf(victim: Victim, open: KeyOpener): Deletion {
   try {
@@ -98,7 +137,7 @@ function deletionOf(victim: Victim, open: KeyOpener): Deletion {
     return { ...victim, ...open(victim.key, victim.versionId) };
   } catch (thrown) {
     if (!isFailure(thrown) || thrown.kind === 'bug') throw thrown;
-    return { thrown };
+    return failed(thrown);
   }
 }
 
@@ -111,14 +150,17 @@ async function deleteOne(deletion: AuthorizedKey & Victim, services: S3Services)
   try {
     return { done: await removeObject(request, services, { container, name: key }, options) };
   } catch (thrown) {
-    return { thrown };
+    return failed(thrown);
   }
 }
 
 function render(victim: Victim, outcome: Outcome, quiet: boolean): string {
-  const named = element('Key', victim.key) + optionalElement('VersionId', victim.versionId);
-  if ('thrown' in outcome) {
-    const { code, message } = renderedError(outcome.thrown);
+  // Escaping can make an overlong value six times as large as the request.
+  const named =
+    element('Key', victim.key.slice(0, echoedLengthMax)) +
+    optionalElement('VersionId', victim.versionId?.slice(0, echoedLengthMax));
+  if ('error' in outcome) {
+    const { code, message } = outcome.error;
     return wrap('Error', named + element('Code', code) + element('Message', message));
   }
   if (quiet) return '';

@@ -2,6 +2,7 @@
 
 import { Pacer } from '#common';
 import type { ContainerListEntry, ListContainers, Page } from '#objects';
+import { renderListing } from '../../../render-listing.ts';
 import { ownerId } from '../../access/owner-id.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import type { Project } from '../../dispatch/targets.ts';
@@ -11,7 +12,7 @@ import { decodeToken, encodeToken } from '../../request/continuation-token.ts';
 import { listingDate } from '../../request/http-date.ts';
 import { numberParameter } from '../../request/numbers.ts';
 import { regionName } from '../../request/region.ts';
-import { element, optionalElement, s3Document, wrap } from '../../xml/write.ts';
+import { element, isXmlText, label, optionalElement, s3Frame, wrap } from '../../xml/write.ts';
 
 const bucketsMax = 10_000;
 
@@ -39,13 +40,12 @@ export const listBuckets: Operation<Project> = async (request, services, { calle
   const next = page.more && last !== undefined ? encodeToken({ after: last }) : undefined;
   const owner =
     element('ID', ownerId(caller.account)) +
-    element('DisplayName', caller.identity.projectName ?? '');
-  const inner =
-    wrap('Owner', owner) +
-    wrap('Buckets', page.entries.map((entry) => renderBucket(entry, shown)).join('')) +
-    optionalElement('ContinuationToken', next) +
-    optionalElement('Prefix', prefix);
-  return xmlReply(200, s3Document('ListAllMyBucketsResult', inner));
+    label('DisplayName', caller.identity.projectName ?? '');
+  const { open, close } = s3Frame('ListAllMyBucketsResult', `${wrap('Owner', owner)}<Buckets>`);
+  const after = optionalElement('ContinuationToken', next) + optionalElement('Prefix', prefix);
+  const frame = { open, separator: '', close: `</Buckets>${after}${close}` };
+  const render = (entry: ContainerListEntry) => renderBucket(entry, shown);
+  return xmlReply(200, await renderListing(services.clock, page.entries, render, frame));
 };
 
 /** The page is filled here, because a continuation token would reveal a hidden name. */
@@ -81,7 +81,8 @@ function isPaginated(query: ReadonlyMap<string, string>): boolean {
 }
 
 function renderBucket(entry: ContainerListEntry, region: string | undefined): string {
-  if (entry.name === undefined) return '';
+  // Swift allows names that XML cannot carry.
+  if (entry.name === undefined || !isXmlText(entry.name)) return '';
   return wrap(
     'Bucket',
     element('Name', entry.name) +
