@@ -1,8 +1,10 @@
 /** Stalled transfers of one project stay within the budget, and another project is served. */
+
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MemoryBudget, silentLogger, VirtualClock } from '#common';
+import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { redKey, type S3TestServer, startS3TestServer } from './s3/testing/s3-test-server.ts';
 import { type Call, send, signCall } from './s3/testing/signed-client.ts';
@@ -159,4 +161,14 @@ test('a bulk deletion that no grant could allow is refused before its body', asy
   stallUpload(statuses, { method: 'POST', path: '/blue?delete', anonymous: true });
   await until(() => statuses.length === 1);
   expect(statuses).toEqual(['403']);
+});
+
+test('both APIs limit the content type, which listings repeat', async () => {
+  const statuses: number[] = [];
+  for (const url of [`${world.endpoint}/blue/a`, `${world.swift}/AUTH_blue/blue/a`])
+    for (const bytes of [1024, 1025]) {
+      const headers = { 'x-auth-token': 'token-blue', 'content-type': 'a/'.padEnd(bytes, 'b') };
+      statuses.push((await fetch(url, { method: 'PUT', headers, body: 'x' })).status);
+    }
+  expect(statuses).toEqual([200, 400, 201, 400]);
 });

@@ -1,4 +1,13 @@
-/** Guesses the content type from the file extension. */
+/** Limits an object's content type, and guesses it from the file extension. */
+
+/** Swift's listings repeat the type of each object, so it is limited like a name. */
+const contentTypeBytesMax = 1024;
+
+/** Why a write cannot have this header, if so. */
+export const problemOfContentType = (header: string): string | undefined =>
+  header.length > contentTypeBytesMax
+    ? `Content-Type has more than ${contentTypeBytesMax} bytes. Shorten it, or store the rest as metadata.`
+    : undefined;
 
 const byEnding: Readonly<Record<string, string>> = {
   avi: 'video/x-msvideo',

@@ -2,7 +2,8 @@
 
 import { headerOfText, textOfHeader, trimBlanks } from '#common/http/header-text';
 import type { Fields, ObjectFields, ObjectInfo } from '#objects';
-import { S3Failure } from './reply/s3-failure.ts';
+import { problemOfContentType } from '../content-types.ts';
+import { invalidRequest, S3Failure } from './reply/s3-failure.ts';
 import type { RequestHead } from './request/request-head.ts';
 
 const storedHeaders = [
@@ -30,6 +31,8 @@ export function parseFields(head: RequestHead): ObjectFields {
     else headers['content-encoding'] = stored;
   }
   const contentType = head.headers.get('content-type');
+  const problem = problemOfContentType(contentType ?? '');
+  if (problem !== undefined) throw invalidRequest(problem);
   return {
     contentType:
       contentType === undefined || contentType === ''

@@ -2,7 +2,7 @@
 
 import type { Clock } from '#common';
 import type { Fields, ObjectFields, ObjectInfo, ObjectKind, PutObject } from '#objects';
-import { guessContentType } from '../../content-types.ts';
+import { guessContentType, problemOfContentType } from '../../content-types.ts';
 import type { Exchange, Reply } from '../../exchange.ts';
 import { writtenUs } from '../containers/synced-writes.ts';
 import { readMetadata, toFields } from '../metadata.ts';
@@ -103,6 +103,8 @@ const noHeaders: Readonly<Record<string, string>> = Object.freeze({});
 function readContentType(exchange: Exchange, name: string): string {
   const header = headerOf(exchange, 'content-type');
   if (!header || isTrue(headerOf(exchange, 'x-detect-content-type'))) return guessContentType(name);
+  const problem = problemOfContentType(header);
+  if (problem !== undefined) throw refusal('bad-request', problem);
   const type = fromHeader(header);
   if (type === undefined) throw refusal('bad-request', 'Invalid Content-Type');
   return type;

@@ -107,7 +107,11 @@ const policy = (bytes: number, principal = {}) =>
   });
 const inlineManifest = () =>
   JSON.stringify([{ path: '/docs/key' }, ...times(10_000, () => ({ data: 'AAAA'.repeat(200) }))]);
-const metadata = { 'x-amz-meta-a': '"'.repeat(2000), 'content-type': `a/${'"'.repeat(200)}` };
+const metadata = {
+  'x-amz-meta-a': '"'.repeat(2000),
+  'content-type': `a/${'"'.repeat(1022)}`,
+  'content-disposition': 'a'.repeat(24_000),
+};
 const trust = JSON.stringify({
   Version: '2012-10-17',
   Statement: [{ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: '*' } }],
