@@ -6,6 +6,7 @@ import type { BackupBucket } from '#common/http/s3-targets';
 import { withCode } from '#common/testing/failures';
 import { expectStatus } from './backup-requests.ts';
 import { s3Backups } from './s3-backups.ts';
+import { storeAsOf } from './s3-versions.ts';
 
 const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
 
@@ -99,4 +100,22 @@ it.each([
   expect(() => expectStatus({ request, status, headers: {}, body }, [200])).toThrow(
     withCode('backup-target-refused', 'Enlarge'),
   );
+});
+
+it.each(['first', 'last'])('reads an earlier time where delete markers come %s', async (where) => {
+  const entry = (tag: string, key: string, day: number) =>
+    `<${tag}><Key>${key}</Key><VersionId>v${day}</VersionId><LastModified>2027-01-0${day}T00:00:00Z</LastModified><Size>1</Size></${tag}>`;
+  const keys = ['f.1', 'f.10'];
+  const parts = [
+    keys.map((key) => entry('DeleteMarker', key, 3)),
+    keys.map((key) => entry('Version', key, 1)),
+  ];
+  const entries = (where === 'first' ? parts : parts.toReversed()).flat().join('');
+  const hasOn = (day: number) => {
+    listings = [
+      `<ListVersionsResult><IsTruncated>false</IsTruncated>${entries}</ListVersionsResult>`,
+    ];
+    return storeAsOf(s3Backups(place, withoutPauses), Date.UTC(2027, 0, day)).has('f.1');
+  };
+  expect([await hasOn(2), await hasOn(4)]).toEqual([true, false]);
 });

@@ -1,9 +1,7 @@
-/** Lists a bucket with ListObjectsV2. */
-import { XMLParser } from 'fast-xml-parser';
-import { Type } from 'typebox';
-import { Value } from 'typebox/value';
+/** Lists the objects of a bucket, or their versions. */
 import { Failure } from '#common';
 import { type S3Response, s3ErrorField } from '#common/http/s3-client';
+import { type ListedEntry, parseListingPage } from '#common/http/s3-listing';
 import { expectStatus } from './backup-requests.ts';
 
 export interface ListingRange {
@@ -15,61 +13,54 @@ export interface ListingRange {
 /** A common prefix has no `bytes`. */
 export type ListingPage = readonly { readonly name: string; readonly bytes?: number }[];
 
-const text = Type.String();
-const listing = Type.Object({
-  ListBucketResult: Type.Object({
-    IsTruncated: text,
-    EncodingType: Type.Optional(text),
-    NextContinuationToken: Type.Optional(text),
-    Contents: Type.Optional(Type.Array(Type.Object({ Key: text, Size: text }))),
-    CommonPrefixes: Type.Optional(Type.Array(Type.Object({ Prefix: text }))),
-  }),
-});
+type Get = (query: string) => Promise<S3Response>;
+type Fields = Readonly<Record<string, string | undefined>>;
 
-const parser = new XMLParser({
-  parseTagValue: false,
-  isArray: (name) => name === 'Contents' || name === 'CommonPrefixes',
-});
-
-/** A missing bucket is empty. A listing that may be incomplete fails, as deletions rely on it. */
+/** A missing bucket is empty. */
 export async function* listingPages(
-  get: (query: string) => Promise<S3Response>,
+  get: Get,
   { prefix, delimiter, startAfter }: ListingRange,
 ): AsyncIterable<ListingPage> {
-  for (let token: string | undefined; ;) {
-    const fields = { prefix, delimiter, 'start-after': startAfter, 'continuation-token': token };
-    const query = Object.entries(fields).map(([name, value]) =>
-      value ? `&${name}=${encodeURIComponent(value)}` : '',
+  for await (const page of entryPages(get, 'v2', { prefix, delimiter, 'start-after': startAfter }))
+    yield page.map((one) =>
+      one.name === undefined ? { name: one.prefix } : { name: one.name, bytes: one.size },
     );
-    const response = await get(`?list-type=2&encoding-type=url${query.join('')}`);
-    if (response.status === 404 && s3ErrorField(response, 'Code') === 'NoSuchBucket') return;
+}
+
+/** A listing that may be incomplete fails, as deletions and restores rely on it. */
+export async function* entryPages(
+  get: Get,
+  kind: 'v2' | 'versions',
+  first: Fields,
+): AsyncIterable<readonly ListedEntry[]> {
+  const queryOf = (fields: Fields) =>
+    Object.entries(fields).reduce(
+      (query, [name, value]) => (value ? `${query}&${name}=${encodeURIComponent(value)}` : query),
+      `?${kind === 'v2' ? 'list-type=2' : 'versions='}&encoding-type=url`,
+    );
+  for (let query = queryOf(first); ;) {
+    const response = await get(query);
+    const isAbsent = response.status === 404 && s3ErrorField(response, 'Code') === 'NoSuchBucket';
+    if (isAbsent && kind === 'v2') return;
     expectStatus(response, [200]);
-    const { page, isLast, next } = parsePage(response.body);
-    yield page;
+    const { entries, isLast, next } = parsePage(response, kind);
+    yield entries;
     if (isLast) return;
-    if (!next || next === token) throw malformedListing();
-    token = next;
+    const following = queryOf({ ...first, ...next });
+    if (next === undefined || following === query) throw malformedListing();
+    query = following;
   }
 }
 
-function parsePage(body: Buffer): { page: ListingPage; isLast: boolean; next: string | undefined } {
+function parsePage({ body, headers }: S3Response, kind: 'v2' | 'versions') {
   try {
-    const document: unknown = parser.parse(body, true);
-    Value.Assert(listing, document);
-    const { Contents = [], CommonPrefixes = [], ...result } = document.ListBucketResult;
-    const decode = (key: string) =>
-      result.EncodingType === 'url' ? decodeURIComponent(key.replaceAll('+', ' ')) : key;
-    const page = [
-      ...Contents.map(({ Key, Size }) => ({ name: decode(Key), bytes: Number(Size) })),
-      ...CommonPrefixes.map(({ Prefix }) => ({ name: decode(Prefix) })),
-    ];
-    return { page, isLast: result.IsTruncated === 'false', next: result.NextContinuationToken };
+    return parseListingPage(body, kind, /minio/i.test(String(headers.server)));
   } catch (error) {
     throw malformedListing(error);
   }
 }
 
-export function malformedListing(cause?: unknown): Failure {
+function malformedListing(cause?: unknown): Failure {
   const message = 'The backup target sent an invalid listing. Check that its endpoint serves S3';
   return new Failure('unreachable', 'backup-target-refused', message, { cause });
 }

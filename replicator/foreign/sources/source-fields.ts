@@ -1,6 +1,7 @@
 /** What S3 and Swift sources have in common: URLs, times and the headers of an object. */
 
 import { textOfHeader } from '#common/http/header-text';
+import { parseStoreTimeUs } from '#common/http/store-documents';
 import { uriEncode } from '#common/http/uri-encode';
 import { type Fields, type ObjectInfo, sourceFailure } from '#objects';
 
@@ -32,12 +33,7 @@ export function pathOf(bucket: string, name: string, query: Query): string {
 
 export const etagOf = (text = ''): string => text.replace(/^W\/|"/g, '').toLowerCase();
 
-/** Swift's times have microseconds and no zone. */
-export function timeUsOf(text = ''): number {
-  const [, seconds, fraction = '', zone] = /^(\d{4}-.+T[\d:]{8})(?:\.(\d+))?(.*)$/.exec(text) ?? [];
-  const ms = Date.parse(seconds === undefined ? text : seconds + (zone || 'Z'));
-  return wholeNumber(ms * 1_000 + Number(fraction.padEnd(6, '0').slice(0, 6)), 'time');
-}
+export const timeUsOf = (text = ''): number => wholeNumber(parseStoreTimeUs(text), 'time');
 
 export function wholeNumber(input: string | number | undefined, what: string): number {
   const value = Number(input);
