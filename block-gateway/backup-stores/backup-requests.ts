@@ -1,6 +1,7 @@
 /** Requests to an S3 backup target: their retries, and the errors that users see. */
 
 import { Failure, isFailure, printable } from '#common';
+import { renderBytes } from '#common/amounts';
 import { parseRetryAfterMs } from '#common/http/retry-after';
 import {
   isTransientS3,
@@ -72,11 +73,14 @@ export function expectStatus(response: S3Response, expected: readonly number[]):
   const remedy = /(QuotaExceeded|StorageFull)$/.test(s3Code ?? '')
     ? 'Enlarge the target, or back up to another place'
     : (usual ?? 'Check the endpoint, region, bucket and keys');
+  const needed = status === 413 ? `. Backups need ${renderBytes(backupObjectBytesMax)}` : '';
   const region = headers['x-amz-bucket-region']?.toString();
   throw new Failure(
     isTransientS3(response) ? 'unreachable' : 'denied',
     'backup-target-refused',
-    printable(`The backup target refused ${request.method} ${request.path} (${reason}). ${remedy}`),
+    printable(
+      `The backup target refused ${request.method} ${request.path} (${reason}). ${remedy}${needed}`,
+    ),
     { facts: { status, s3Code, region, retryAfterMs: parseRetryAfterMs(headers) } },
   );
 }

@@ -1,6 +1,6 @@
 import * as http from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { dispatcherFor, seededRandom, systemClock } from '#common';
 import type { BackupBucket } from '#common/http/s3-targets';
 import { withCode } from '#common/testing/failures';
@@ -118,4 +118,21 @@ it.each(['first', 'last'])('reads an earlier time where delete markers come %s',
     return storeAsOf(s3Backups(place, withoutPauses), Date.UTC(2027, 0, day)).has('f.1');
   };
   expect([await hasOn(2), await hasOn(4)]).toEqual([true, false]);
+});
+
+it.each([
+  [413, {}, '', 'client_max_body_size in nginx. Backups need 10 MiB'],
+  [407, {}, '', "the proxy's user and password"],
+  [403, {}, 'http://proxy.test:3128', 'no_proxy'],
+  [403, {}, '', 'a web page'],
+  [403, { 'x-amz-request-id': '1' }, 'http://proxy.test:3128', 'bucket and keys'],
+])("tells a proxy's refusal from the store's: %i %j %s", (status, headers, proxy, remedy) => {
+  for (const name of ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY'])
+    vi.stubEnv(name, proxy);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const request = { method: 'PUT', path: '/a' } as const;
+  const body = Buffer.from('<html>No</html>');
+  expect(() => expectStatus({ request, status, headers, body }, [200])).toThrow(
+    withCode('backup-target-refused', remedy),
+  );
 });

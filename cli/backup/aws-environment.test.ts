@@ -71,3 +71,13 @@ test.each([
 ])('names the cause in %j', async (env, cause) => {
   await expect(endpointFrom({ ...usual, ...env })).rejects.toThrow(cause);
 });
+
+test.each(['https://store.test/s3', 'https://store.test/?a=b', 'https://u:p@store.test'])(
+  'refuses %s, of which only the origin would be used',
+  async (url) => {
+    await expect(endpointFrom({ ...usual, AWS_ENDPOINT_URL: url })).rejects.toMatchObject({
+      code: 'bad-backup-place',
+      message: expect.stringContaining('Set it to https://store.test,'),
+    });
+  },
+);

@@ -76,8 +76,13 @@ function keysIn(env: Values, profile: Values) {
 function endpointIn(given: Given | undefined, region = ''): string {
   if (given === undefined && amazonRegion.test(region)) return `https://s3.${region}.amazonaws.com`;
   if (given === undefined) throw notSet('AWS_ENDPOINT_URL');
-  if (/^https?:$/.test(URL.parse(given.value)?.protocol ?? '')) return given.value;
-  const message = `${given.name} is not an HTTP URL. Use the form https://HOST[:PORT]`;
+  const url = URL.parse(given.value);
+  const isHttp = url !== null && /^https?:$/.test(url.protocol);
+  if (isHttp && url.href.replace(/\/+$/, '') === url.origin) return given.value;
+  // The value may hold a password.
+  const message = isHttp
+    ? `${given.name} has a path, a query or a user, which requests to the store would not use. Set it to ${url.origin}, and give the bucket and prefix as s3://BUCKET/PREFIX`
+    : `${given.name} is not an HTTP URL. Use the form https://HOST[:PORT]`;
   throw new Failure('invalid', 'bad-backup-place', message);
 }
 

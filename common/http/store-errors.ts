@@ -18,9 +18,17 @@ const byCode: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+const proxyRemedy = (status: number): string =>
+  status === 407
+    ? "Give the proxy's user and password in http_proxy and https_proxy"
+    : 'Allow the store at the proxy, or list its host name or address in no_proxy, which takes no networks';
+
 /** For a request that got no response. It continues "Cannot reach STORE: ". */
 export function whyUnreachable(error: unknown): string {
   const code = error instanceof Error ? String(Reflect.get(error, 'code')) : '';
+  const tunnel = /^Proxy response \((\d+)\)/.exec(messageOf(error))?.[1];
+  if (tunnel !== undefined)
+    return `the proxy answered with HTTP ${tunnel}. ${proxyRemedy(Number(tunnel))}`;
   const network = hasProxy() ? 'the network, the proxy and no_proxy' : 'the network';
   return (
     byCode.find(([pattern]) => pattern.test(code))?.[1] ??
@@ -54,9 +62,25 @@ export interface S3Refusal {
 export const errorField = (text: string, name: string): string | undefined =>
   new RegExp(`<${name}>(${name === 'Message' ? '[^<]' : '[\\w.-]'}{1,300})`).exec(text)?.[1];
 
+/** S3, Swift and Keystone send one of these, also in a response without a body. */
+const storeHeaders = ['x-amz-request-id', 'x-trans-id', 'x-openstack-request-id'];
+
+/** For a refusal that bears no sign of the store, whose keys are then not the cause. */
+function remedyOnTheWay(status: number, text: string): string | undefined {
+  if (status === 413)
+    return 'The request is too large for a proxy in front of the store. Raise its limit on the size of bodies, such as client_max_body_size in nginx';
+  if (status === 407 || (hasProxy() && [401, 403, 405].includes(status)))
+    return `The answer seems to be the proxy's. ${proxyRemedy(status)}`;
+  if (status < 500 && /<html/i.test(text))
+    return 'The answer is a web page, not that of a store. Check the endpoint, and any proxy in front of the store';
+  return undefined;
+}
+
 /** Undefined if the response does not tell. */
 export function remedyFor({ status, headers, text }: S3Refusal): string | undefined {
   const code = errorField(text, 'Code') ?? '';
+  const isStores = code !== '' || storeHeaders.some((name) => name in headers);
+  if (!isStores && status >= 400) return remedyOnTheWay(status, text);
   const region = headers['x-amz-bucket-region'] ?? errorField(text, 'Region');
   const isMisdirected =
     status === 301 || /^(AuthorizationHeaderMalformed|InvalidRegion)$/.test(code);

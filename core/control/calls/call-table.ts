@@ -90,7 +90,8 @@ const volumeSettings = {
   snapshots: optional(text(100)),
 };
 const s3Endpoint = Type.Object({
-  endpoint: path,
+  /** Without a path, which no request would use. */
+  endpoint: Type.String({ maxLength: 2_048, pattern: '^[^/]+//[^/?#@]+/*\\s*$' }),
   accessKey: password,
   secretKey: password,
   sessionToken: optional(text(16_384)),
