@@ -6,6 +6,7 @@ import { fetch } from 'undici';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import { dispatcherForAny } from '#common/http/outgoing';
 import { parseUrl } from '#common/input/urls';
+import { watchDiskFile } from '#common/system/disk-file';
 import { decodeText } from '#common/text';
 import type { Distribution } from './distributions.ts';
 import type { Task } from './task.ts';
@@ -20,13 +21,17 @@ type Transfer = Pick<Task, 'signal' | 'line'>;
 const checksumListBytesMax = 1024 * 1024;
 
 export async function fileSource(transfer: Transfer, path: string): Promise<ImageSource> {
+  let checkUnchanged: (() => void) | undefined;
   async function* read(what: string) {
     try {
       const stats = fs.statSync(path);
       if (!stats.isFile()) throw new Error('it is not a regular file');
+      checkUnchanged ??= watchDiskFile(path);
       const stream = fs.createReadStream(path, { highWaterMark: 1024 * 1024 });
       yield* counted(transfer, stream, { what, total: stats.size });
+      checkUnchanged();
     } catch (cause) {
+      if (isFailure(cause, 'conflict')) throw cause;
       const message = `Cannot read the image ${path}: ${messageOf(cause)}`;
       throw new Failure('invalid', 'file-unreadable', message, { cause });
     }

@@ -9,6 +9,7 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
+import { watchDiskFile } from '#common/system/disk-file';
 import type { SparseBytes } from '#common/system/sparse';
 import { decompressed, isCompressed, readRange } from './decompress.ts';
 import { foreignFormatOf } from './formats/foreign.ts';
@@ -47,6 +48,22 @@ export async function detectFormat(content: StoredContent): Promise<string> {
   const name = format ?? foreignFormatOf(head) ?? (isVhdFooter(footer) ? 'vhd' : 'raw');
   if (name === 'raw') refuseTruncatedDisk(head, content.sizeBytes);
   return name;
+}
+
+/** An operator's file. Each read fails before its last piece if a guest has written meanwhile. */
+export function sourceFileContent(path: string, sizeBytes: number): StoredContent {
+  const checkUnchanged = watchDiskFile(path);
+  return {
+    sizeBytes,
+    async *read(start, length) {
+      let left = length;
+      for await (const piece of fileContent(path, sizeBytes).read(start, length)) {
+        left -= piece.length;
+        if (left === 0) checkUnchanged();
+        yield piece;
+      }
+    },
+  };
 }
 
 export function fileContent(path: string, sizeBytes: number): StoredContent {

@@ -35,8 +35,16 @@ export interface InspectionLimits {
 export function refuse(format: ContentFormat | 'file', reason: string): Failure {
   return new Failure('invalid', 'image-refused', `${format}: ${reason}`, {
     facts: { format, reason },
+    worded: true,
   });
 }
+
+/** For a disk whose data is partly in other files, which an upload must not make Pileus read. */
+export const refuseDependent = (format: ContentFormat, reason: string): Failure =>
+  refuse(
+    format,
+    `${reason}. Make one file of it first: qemu-img convert -O qcow2 FILE whole.qcow2`,
+  );
 
 export function notADisk(format: string): Failure {
   const reason = `The file is in the format ${format}, which is not a supported disk format. Check the download, and unpack or convert it. To use its bytes as they are, declare the format raw`;

@@ -3,7 +3,7 @@
  * data files, encryption, unknown feature bits and tables outside the file.
  */
 import type { Checker } from './checker.ts';
-import { checkedSize, type InspectionLimits, refuse } from './inspection.ts';
+import { checkedSize, type InspectionLimits, refuse, refuseDependent } from './inspection.ts';
 import { Regions } from './regions.ts';
 
 export const qcow2Magic = 0x514649fb;
@@ -40,7 +40,7 @@ function checkHeader(head: Buffer, totalBytes: number, limits: InspectionLimits)
   const version = head.readUInt32BE(4);
   if (version !== 2 && version !== 3) throw refuse('qcow2', `version ${version} is not known`);
   if (head.readBigUInt64BE(8) !== 0n || head.readUInt32BE(16) !== 0)
-    throw refuse('qcow2', 'it names a backing file');
+    throw refuseDependent('qcow2', 'it names a backing file');
   const clusterBits = head.readUInt32BE(20);
   if (clusterBits < 9 || clusterBits > 21)
     throw refuse('qcow2', `clusters of 2^${clusterBits} bytes are not allowed`);
@@ -56,7 +56,8 @@ function checkHeader(head: Buffer, totalBytes: number, limits: InspectionLimits)
 
 function checkFeatures(head: Buffer): void {
   const features = head.readBigUInt64BE(72);
-  if ((features & externalData) !== 0n) throw refuse('qcow2', 'it keeps its data in another file');
+  if ((features & externalData) !== 0n)
+    throw refuseDependent('qcow2', 'it keeps its data in another file');
   if ((features & corrupt) !== 0n) throw refuse('qcow2', 'it is marked as corrupt');
   if ((features & ~knownIncompatible) !== 0n) throw refuse('qcow2', 'it uses unknown features');
 }
@@ -90,8 +91,9 @@ function checkExtensions(first: Buffer, { headerBytes }: Header): void {
     const type = first.readUInt32BE(at);
     const length = first.readUInt32BE(at + 4);
     if (type === endOfExtensions) return;
-    if (type === dataFileName) throw refuse('qcow2', 'it names an external data file');
-    if (type === backingFormat) throw refuse('qcow2', 'it names the format of a backing file');
+    if (type === dataFileName) throw refuseDependent('qcow2', 'it names an external data file');
+    if (type === backingFormat)
+      throw refuseDependent('qcow2', 'it names the format of a backing file');
     if (count > 64 || length > first.length)
       throw refuse('qcow2', 'its header extensions are not terminated');
     at += 8 + Math.ceil(length / 8) * 8;

@@ -1,6 +1,6 @@
 /** VirtualBox's VDI: one header, then the blocks. */
 import type { Checker } from './checker.ts';
-import { checkedSize, type InspectionLimits, refuse } from './inspection.ts';
+import { checkedSize, type InspectionLimits, refuse, refuseDependent } from './inspection.ts';
 import { Regions } from './regions.ts';
 
 export const vdiSignature = 0xbeda107f;
@@ -18,9 +18,11 @@ export function vdiChecker(limits: InspectionLimits): Checker {
         throw refuse('vdi', 'its version is not supported');
       const type = head.readUInt32LE(0x4c);
       // 1 is dynamic and 2 is fixed. 3 (undo) and 4 (differencing) need another file.
-      if (type !== 1 && type !== 2) throw refuse('vdi', 'it needs another file as its parent');
+      if (type !== 1 && type !== 2)
+        throw refuseDependent('vdi', 'it needs another file as its parent');
       const parent = head.subarray(0x1a8, 0x1b8);
-      if (parent.some((byte) => byte !== 0)) throw refuse('vdi', 'it names a parent image');
+      if (parent.some((byte) => byte !== 0))
+        throw refuseDependent('vdi', 'it names a parent image');
       const virtualBytes = checkedSize('vdi', head.readBigUInt64LE(0x170), limits);
       const blocks = head.readUInt32LE(0x180);
       const blockBytes = head.readUInt32LE(0x178);

@@ -1,6 +1,12 @@
 /** Virtual PC's VHD: a 512-byte footer, which dynamic disks repeat at the start. */
 import type { Checker } from './checker.ts';
-import { checkedSize, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
+import {
+  checkedSize,
+  type Inspection,
+  type InspectionLimits,
+  refuse,
+  refuseDependent,
+} from './inspection.ts';
 import { Regions } from './regions.ts';
 
 export const vhdCookie = 'conectix';
@@ -23,7 +29,7 @@ export function vhdChecker(limits: InspectionLimits): Checker {
       const footer = tail.subarray(-footerBytes);
       if (!isVhdFooter(footer)) throw refuse('vhd', 'its footer is missing: the file is truncated');
       const type = checkFooter(head);
-      if (type !== dynamic) throw refuse('vhd', `disks of type ${type} need another file`);
+      if (type !== dynamic) throw refuseDependent('vhd', `disks of type ${type} need another file`);
       if (head.readBigUInt64BE(16) !== BigInt(footerBytes))
         throw refuse('vhd', 'its dynamic header has an invalid offset');
       checkDynamic(head.subarray(footerBytes));
@@ -47,7 +53,7 @@ function checkDynamic(header: Buffer): void {
   const parent = header.subarray(40, 56);
   const locators = header.subarray(576, 768);
   if (parent.some((byte) => byte !== 0) || locators.some((byte) => byte !== 0))
-    throw refuse('vhd', 'it names a parent image');
+    throw refuseDependent('vhd', 'it names a parent image');
 }
 
 /** A fixed VHD is a raw disk followed by the footer, so only its end identifies it. */

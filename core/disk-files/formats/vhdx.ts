@@ -1,6 +1,6 @@
 /** Hyper-V's VHDX (MS-VHDX): a region table at 192 KiB locates the metadata with the size. */
 import type { Checker } from './checker.ts';
-import { checkedSize, type InspectionLimits, refuse } from './inspection.ts';
+import { checkedSize, type InspectionLimits, refuse, refuseDependent } from './inspection.ts';
 import { Regions } from './regions.ts';
 
 export const vhdxSignature = 'vhdxfile';
@@ -60,13 +60,13 @@ function checkMetadata(metadata: Buffer, limits: InspectionLimits): number {
     const at = 32 + entry * 32;
     const item = guid(metadata, at);
     const offset = metadata.readUInt32LE(at + 16);
-    if (item === parentLocator) throw refuse('vhdx', 'it names a parent image');
+    if (item === parentLocator) throw refuseDependent('vhdx', 'it names a parent image');
     if (item !== sizeItem && item !== fileParameters) continue;
     if (offset + 8 > metadata.length)
       throw refuse('vhdx', 'a metadata entry has an invalid offset');
     if (item === sizeItem) size = metadata.readBigUInt64LE(offset);
     else if ((metadata.readUInt32LE(offset + 4) & 2) !== 0)
-      throw refuse('vhdx', 'it needs another file as its parent');
+      throw refuseDependent('vhdx', 'it needs another file as its parent');
   }
   if (size === undefined) throw refuse('vhdx', 'it has no virtual size');
   return checkedSize('vhdx', size, limits);

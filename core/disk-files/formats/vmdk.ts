@@ -9,6 +9,7 @@ import {
   type Inspection,
   type InspectionLimits,
   refuse,
+  refuseDependent,
 } from './inspection.ts';
 import { Regions } from './regions.ts';
 
@@ -29,7 +30,7 @@ export function vmdkChecker(limits: InspectionLimits): Checker {
       retained ??= chunk;
       regions.feed(chunk);
       if (isVmdkText(regions.soFar('head')))
-        throw refuse('vmdk', 'it is only a descriptor, and its extents are other files');
+        throw refuseDependent('vmdk', 'it is only a descriptor, and its extents are other files');
       const head = regions.find('head');
       if (head === undefined || regions.has('descriptor')) return;
       const { at, length } = descriptorOf(head);
@@ -96,10 +97,10 @@ function checkDescriptor(bytes: Buffer, capacity: bigint): string {
       'vmdk',
       `its createType ${type ?? 'none'} is not one of ${allowedTypes.join(', ')}`,
     );
-  if (/parentFileNameHint/i.test(text)) throw refuse('vmdk', 'it names a parent image');
+  if (/parentFileNameHint/i.test(text)) throw refuseDependent('vmdk', 'it names a parent image');
   const parent = lines.find((line) => /^parentCID\s*=/i.test(line));
   if (parent !== undefined && !/=\s*ffffffff$/i.test(parent))
-    throw refuse('vmdk', 'it needs another file as its parent');
+    throw refuseDependent('vmdk', 'it needs another file as its parent');
   checkExtents(lines, capacity);
   return allowed;
 }
@@ -108,12 +109,13 @@ function checkExtents(lines: readonly string[], capacity: bigint): void {
   const extents = lines.filter((line) => /^(RW|RDONLY|NOACCESS)\b/i.test(line));
   const [extent, another] = extents;
   if (extent === undefined || another !== undefined)
-    throw refuse('vmdk', `it has ${extents.length} extents instead of one`);
+    throw refuseDependent('vmdk', `it has ${extents.length} extents instead of one`);
   // VMware marks the extent of an exported disk as read-only.
   const match = /^(?:RW|RDONLY)\s+(\d{1,18})\s+SPARSE\s+"([^"]{1,255})"$/i.exec(extent);
-  if (match === null) throw refuse('vmdk', 'its extent is in another file');
+  if (match === null) throw refuseDependent('vmdk', 'its extent is in another file');
   // Tools treat the name as a path, so it must have no folder part.
-  if (/[/\\:]|^\.\.?$/.test(match[2] ?? '')) throw refuse('vmdk', 'its extent is in another file');
+  if (/[/\\:]|^\.\.?$/.test(match[2] ?? ''))
+    throw refuseDependent('vmdk', 'its extent is in another file');
   if (BigInt(match[1] ?? 0) * BigInt(sector) !== capacity)
     throw refuse('vmdk', 'its extent and its header have different sizes');
 }

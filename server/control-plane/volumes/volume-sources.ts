@@ -86,7 +86,7 @@ async function openFile(file: string | undefined): Promise<Opened> {
   if (file === undefined) return {};
   const found = ifThere(() => statSync(file));
   if (found?.isFile() === true)
-    return { content: (await diskFiles()).fileContent(file, found.size) };
+    return { content: (await diskFiles()).sourceFileContent(file, found.size) };
   const message = `There is no file ${file}. Specify an existing file, CONTAINER/OBJECT or image:NAME`;
   throw new Failure('missing', 'source-missing', message);
 }

@@ -11,6 +11,7 @@ import { systemClock } from '#common/clock';
 import { Failure } from '#common/failure';
 import { waiting } from '#common/mounts/export-device';
 import { LinkDaemon } from '#common/mounts/link-daemon';
+import { watchDiskFile } from '#common/system/disk-file';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import { runTool, tryTool } from '#common/system/tools';
 import { detectFormat, fileContent } from '#core/disk-files';
@@ -40,6 +41,8 @@ export async function uploadDisk(cloud: RemoteVolumes, wanted: NewVolume, upload
   if (!fs.existsSync(file))
     throw new Failure('missing', 'source-missing', `There is no file ${file}. Check the path`);
   ensurePackages(packagesFor.images, 'making volumes from disk files');
+  // QEMU's tools respect the lock of a running guest only for some formats.
+  const checkUnchanged = watchDiskFile(file);
   const format = raw === true ? 'raw' : await formatOf(file);
   const diskBytes = await sizeOf(file, format);
   const { size = diskBytes } = wanted;
@@ -73,6 +76,7 @@ export async function uploadDisk(cloud: RemoteVolumes, wanted: NewVolume, upload
         waiting,
       ),
     );
+    checkUnchanged();
     await cloud.api.send('PUT', `volumes/${id}`, { volume: { name } });
   }).finally(() => clearInterval(progress));
 }
