@@ -7,7 +7,8 @@ import { changePassphrase } from './change-passphrase.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
 import { findScrub } from './marks.ts';
 import { notProtected, protect, releaseVolumes } from './protect.ts';
-import { type BackupChoice, getManifest, listBackups } from './repository/manifests.ts';
+import { listBackupStates } from './repository/damage-file.ts';
+import { type BackupChoice, getManifest } from './repository/manifests.ts';
 import { listContents, listObjects } from './restoring/list-contents.ts';
 import { restoreNamedBucket, restoreNamedVolume } from './restoring/restore-by-name.ts';
 import { readRestoreStatus } from './restoring/restore-status.ts';
@@ -61,11 +62,10 @@ export function backupCalls(
     'backup-list': async () => {
       const { access, repository } = await open();
       const { damaged } = await findScrub(parts, access);
-      return (await listBackups(repository)).map(({ id, manifest }) => ({
-        id,
-        summary: manifest?.summary,
-        isDamaged: manifest === undefined || damaged.some((one) => one.id === id),
-      }));
+      return await listBackupStates(
+        repository,
+        damaged.map(({ id }) => id),
+      );
     },
     'backup-verify': ({ isFull = false, ...choice }, report) =>
       job.whileReading(async () => {

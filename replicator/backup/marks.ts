@@ -2,6 +2,7 @@
 import { isFailure } from '#common';
 import { newScrub, type Scrub } from './backup-records.ts';
 import type { CloudParts } from './cloud-parts.ts';
+import { updateDamage } from './repository/damage-file.ts';
 import type { Access } from './schemas.ts';
 
 /** With this many, no backup so far is relied on. */
@@ -32,6 +33,17 @@ export function markDamage(
       checked: '',
       ...(marks.length + 1 === marksMax && { floodedUs }),
     };
+  });
+}
+
+/** The target may be full or read-only. The next run of the scrub then tries again. */
+export async function publishDamage(
+  { objects }: Pick<CloudParts, 'objects'>,
+  ...update: Parameters<typeof updateDamage>
+): Promise<void> {
+  await updateDamage(...update).catch((err: unknown) => {
+    if (!isFailure(err) || err.kind === 'bug') throw err;
+    objects.internals.context.log.warn({ err }, 'could not record damaged backups at the target');
   });
 }
 

@@ -1,11 +1,12 @@
 /** Damage is found in time, reaches no new backup, and displaces no good copy. */
 // @slow
 import { expect, test, vi } from 'vitest';
-import { Failure, messageOf } from '#common';
+import { Failure, messageOf, seededRandom } from '#common';
 import { defaultScrubMs } from './default-plan.ts';
 import { findScrub, markDamage, marksMax } from './marks.ts';
 import { chunkBytes } from './repository/bodies.ts';
-import { damaged } from './repository/repository.ts';
+import { listBackupStates } from './repository/damage-file.ts';
+import { damaged, Repository } from './repository/repository.ts';
 import { testAccess, withBallast } from './testing/memory-files.ts';
 import {
   account,
@@ -277,4 +278,22 @@ test('a prune deletes nothing if the index of the backup that would stay is lost
   await site.clock.advance(keepMs + 1);
   await site.backUp();
   expect([...site.files.keys()]).toEqual(expect.arrayContaining(before));
+});
+
+test('the target alone tells which backups are damaged, until they are repaired', async () => {
+  const { site, pack, bytes } = await twoBackups();
+  const repository = new Repository(site.store, testAccess.key, seededRandom(1));
+  const atTarget = async () =>
+    (await listBackupStates(repository)).slice(0, 2).map((one) => one.isDamaged);
+  site.files.set(pack, Buffer.from(bytes).reverse());
+  expect(await atTarget()).toEqual([false, false]);
+  expect(await countDamage(site)).toBe(1);
+  expect(await atTarget()).toEqual([false, true]);
+  site.files.set(pack, bytes);
+  expect(await countDamage(site)).toBe(0);
+  expect(await atTarget()).toEqual([false, false]);
+  site.files.delete(pack);
+  await markDamage(site.parts, testAccess, undefined);
+  await site.work();
+  expect(await atTarget()).toEqual([false, true]);
 });

@@ -4,12 +4,13 @@
  * 1. Check the oldest backup, and what each later one adds, and read the slice that is due. While
  *    the volumes' data is listed as in a run that found no damage, the listing stands for it.
  * 2. If any file is damaged, work out which backups name it.
- * 3. Store that, with the new position. The marks of files that are sound or unused are dropped.
+ * 3. Store that at the target, and here with the new position. The marks of files that are sound
+ *    or unused are dropped.
  */
 import { hash } from 'node:crypto';
 import { BackupCheck, sampleBytes } from './check-backup.ts';
 import type { CloudParts } from './cloud-parts.ts';
-import { findScrub, marksMax, updateScrub } from './marks.ts';
+import { findScrub, marksMax, publishDamage, updateScrub } from './marks.ts';
 import { readListing } from './repository/data-files.ts';
 import { listBackups } from './repository/manifests.ts';
 import { listedVolumeData } from './repository/named-files.ts';
@@ -65,6 +66,12 @@ export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<
     if (check.bad.size > 0) damaged.push({ id, isWorse });
     if (id === proof.id) proof.damage = check.damage;
   }
+  // Damage that a former writer found has no marks here, and so is not known to be repaired.
+  const isOthers = (id: string) => ids.includes(id) && !before.damaged.some((one) => one.id === id);
+  await publishDamage(parts, repository, (published) => [
+    ...published.filter(isOthers),
+    ...damaged.map(({ id }) => id),
+  ]);
   await updateScrub(parts, access, (present) => {
     const left = present.marks.filter((path) => bad.has(path) || !marks.has(path));
     const isCurrent = present.floodedUs === before.floodedUs && left.every((path) => bad.has(path));

@@ -1,7 +1,8 @@
 /** `pileus backup verify`: checks one backup now, and reads all of it or a sample. */
 import { BackupCheck, type Checking, sampleBytes } from './check-backup.ts';
-import { findScrub, markDamage } from './marks.ts';
+import { findScrub, markDamage, publishDamage } from './marks.ts';
 import { readListing } from './repository/data-files.ts';
+import { findWriter } from './repository/writer.ts';
 import { addFinding, type Proof } from './schemas.ts';
 
 /** Fills in `proof`, and yields between steps. */
@@ -20,6 +21,12 @@ export async function* verifyBackup(opened: Omit<Checking, 'listing' | 'marks' |
     if (fault !== undefined) addFinding(damage, `volume ${volume.name}: ${fault}`);
   }
   Object.assign(proof, { damage, volumes: volumes.size } satisfies Partial<Proof>);
+  const own = await opened.records.protection.find();
+  const isDecided = damage.count > 0 || proof.isFull;
+  if (isDecided && own?.access.id === access.id && (await findWriter(repository)) === own.writer)
+    await publishDamage(opened, repository, (ids) =>
+      damage.count > 0 ? [...ids, proof.id] : ids.filter((id) => id !== proof.id),
+    );
   if (damage.count === 0) return;
   await markDamage(opened, access, undefined);
   await opened.records.protection.update((one) =>

@@ -73,6 +73,20 @@ it.each(['deleted', 'cut short'])(
   },
 );
 
+it('a listing shows the damage that a verification has found, until a whole one finds none', async () => {
+  const { write, backUp, remove, objects, calls, place } = await backupFixture();
+  await write(0, blocks);
+  const { prefix: backup } = await backUp();
+  const pack = largest(objects);
+  for (const isDamaged of [true, false, true]) {
+    pack.reverse();
+    await calls.verify(place, { backup, marksDamage: true });
+    expect((await calls.list(place)).map((one) => one.hasDamage === true)).toEqual([isDamaged]);
+  }
+  await remove(backup);
+  expect([...objects.keys()]).toEqual([]);
+});
+
 it('a changed bit is found by a verification, or else within 32 backups', async () => {
   const { write, backUp, remove, content, restored, objects, calls, place } = await backupFixture();
   await write(0, blocks);

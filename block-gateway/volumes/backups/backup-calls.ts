@@ -13,7 +13,7 @@ import {
 import type { RestoreRequest, Transfer } from './backup-types.ts';
 import type { Freed } from './delete-backup.ts';
 import { orDamage, unlessFailing } from './failures.ts';
-import { type ListedBackup, listBackups, placementOf } from './list-backups.ts';
+import { type ListedBackup, listBackups, markDamage, placementOf } from './list-backups.ts';
 import { readManifest } from './stored/manifest.ts';
 import { type Verifying, verifyBackup } from './verify-backup.ts';
 
@@ -28,7 +28,10 @@ interface OneBackup extends Transfer {
   readonly backup: string;
 }
 
-type VerifyBackup = OneBackup & Pick<Verifying, 'sampleBytes'>;
+interface VerifyBackup extends OneBackup, Pick<Verifying, 'sampleBytes'> {
+  /** Records the verdict at the place, for listings. */
+  readonly marksDamage?: boolean;
+}
 
 interface RestoreBackup extends OneBackup {
   /** A new volume with only the data. Without it, the original is restored under its own ID. */
@@ -50,7 +53,7 @@ export interface BackupCalls {
   create(place: BackupPlace, request: CreateBackup): Promise<CreatedBackup>;
   pinTogether(place: BackupPlace, request: Parameters<typeof pinTogether>[2]): Promise<void>;
   list(place: BackupPlace, volume?: string): Promise<ListedBackup[]>;
-  /** Writes nothing to the place. After it finds damage, no backup builds on that data. */
+  /** After it finds damage, no backup builds on that data. It writes only the mark of damage. */
   verify(place: BackupPlace, request: VerifyBackup): Promise<VerifiedBackup>;
   /** Idempotent. Also deletes what interrupted backups and deletions have left, unless `isLazy`. */
   delete(
@@ -124,6 +127,13 @@ async function verify(
       verifyBackup({ ...request, ...parts, record, manifest, source, counts }),
     ),
   );
+  // A sample that finds nothing does not show that known damage is repaired.
+  if (request.marksDamage === true && (isFailure(damage) || request.sampleBytes === undefined))
+    await markDamage(store, backup, isFailure(damage)).catch((err: unknown) => {
+      // The key or the folder may only allow reading.
+      if (isFailure(err, 'bug')) throw err;
+      log.warn({ err, backup }, 'could not record the verdict on a volume backup at its place');
+    });
   if (!isFailure(damage)) return { backup, ...counts };
   if (manifest.version === 2 && source !== undefined)
     await new BackupSeries(volumes, place, manifest.volume).distrust(manifest);

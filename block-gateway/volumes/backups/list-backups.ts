@@ -14,6 +14,8 @@ export interface ListedBackup {
   readonly id: string;
   /** `damaged` concerns only the manifest. The other fields need `complete`. */
   readonly state: 'complete' | 'unfinished' | 'damaged';
+  /** A verification has found that some of its data is damaged. The rest can be read. */
+  readonly hasDamage?: true;
   readonly name?: string;
   readonly volumeName?: string;
   readonly project?: string;
@@ -72,7 +74,14 @@ async function detailsOf(
   }
   const { createdUs, sizeBytes, dataBytes } = manifest;
   const keyId = keyIdOf(manifest);
-  const common = { state: 'complete', createdUs, sizeBytes, ...(keyId && { keyId }) } as const;
+  const damage = (await store.has(markOf(prefix))) && ({ hasDamage: true } as const);
+  const common = {
+    state: 'complete',
+    createdUs,
+    sizeBytes,
+    ...(keyId && { keyId }),
+    ...damage,
+  } as const;
   if (manifest.version === 1) {
     const record = isOfCinder(prefix) ? undefined : await orDamage(readRecord(store, prefix));
     if (isFailure(record)) return { state: record.kind === 'missing' ? 'unfinished' : 'damaged' };
@@ -81,6 +90,14 @@ async function detailsOf(
   const { name, volumeName, project, shippedBytes, key } = manifest;
   const hasPassphrase = key.byPassphrase !== undefined;
   return { ...common, name, volumeName, project, dataBytes, shippedBytes, hasPassphrase };
+}
+
+const markOf = (prefix: string): string => `${prefix}/manifest.damaged`;
+
+/** The mark is an empty object, which is deleted with the backup, also by earlier releases. */
+export async function markDamage(store: BackupStore, prefix: string, isDamaged: boolean) {
+  if (isDamaged === (await store.has(markOf(prefix)))) return;
+  await (isDamaged ? store.put(markOf(prefix), []) : store.delete(markOf(prefix)));
 }
 
 export const isOfCinder = (prefix: string): boolean => prefix.startsWith('volume_');

@@ -81,16 +81,11 @@ async function list(place: string | undefined, options: ChoiceOptions): Promise<
 }
 
 async function listAt(access: Access) {
-  const [{ repositoryOf }, { listBackups }] = await Promise.all([
+  const [{ repositoryOf }, { listBackupStates }] = await Promise.all([
     import('../../backup/open-repository.ts'),
-    import('#replicator/backup/repository/manifests'),
+    import('#replicator/backup/repository/damage-file'),
   ]);
-  const backups = await listBackups(repositoryOf(access));
-  return backups.map(({ id, manifest }) => ({
-    id,
-    summary: manifest?.summary,
-    isDamaged: !manifest,
-  }));
+  return await listBackupStates(repositoryOf(access));
 }
 
 async function verify(place: string | undefined, options: ChoiceOptions & { all?: boolean }) {

@@ -108,7 +108,7 @@ const rowOf = (one: ListedBackup): string[] => [
   ...[one.sizeBytes, one.shippedBytes].map((bytes) =>
     bytes === undefined ? '-' : renderBytes(bytes),
   ),
-  one.state,
+  one.hasDamage ? 'damaged' : one.state,
   one.backup,
 ];
 

@@ -62,10 +62,18 @@ export function volumeBackupCalls(
           'backup-missing',
           'No such backup has finished. Run pileus volume backup again',
         );
+      // A restored copy of the cloud writes nothing outside itself.
+      const marksDamage = 'store' in place || !outgoingGateOf(parts.folder).isClosed();
       const verified = [];
       for (const { backup } of finished) {
         const onProgress = counting(`Reading ${backup}`, report);
-        const verifying = backups.verify(place, { backup, sampleBytes, passphrase, onProgress });
+        const verifying = backups.verify(place, {
+          backup,
+          sampleBytes,
+          passphrase,
+          onProgress,
+          marksDamage,
+        });
         verified.push(await (finished.length > 1 ? verifying.catch(asUnread(backup)) : verifying));
       }
       return verified;
