@@ -24,18 +24,29 @@ const Target = Type.Object(
   },
   { additionalProperties: false },
 );
-const Targets = Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Target);
-export type BackupTarget = Static<typeof Target>;
+const OfBackups = Type.Object(
+  {
+    ...Target.properties,
+    /** Opens the backups of encrypted volumes on a cloud that lacks their keys. */
+    passphrase: Type.Optional(Type.String({ minLength: 1 })),
+  },
+  { additionalProperties: false },
+);
+export type BackupTarget = Static<typeof OfBackups>;
 export type BackupTargets = Readonly<Record<string, BackupTarget>>;
 
 /** Empty if the file is absent. It holds keys, so it is refused if others can read it. */
-export const readBackupTargets = (path: string): BackupTargets =>
-  readSecretFile(path, {
-    schema: Targets,
-    code: 'bad-backup-targets',
-    expected:
-      'names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and optionally region, addressingStyle, caFile and timeoutSeconds',
-  }) ?? {};
+const readerOf =
+  (target: typeof Target | typeof OfBackups, more: string) =>
+  (path: string): BackupTargets =>
+    readSecretFile(path, {
+      schema: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), target),
+      code: 'bad-backup-targets',
+      expected: `names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and optionally ${more}region, addressingStyle, caFile and timeoutSeconds`,
+    }) ?? {};
+
+export const readBackupTargets = readerOf(OfBackups, 'passphrase, ');
+export const readReplicationTargets = readerOf(Target, '');
 
 export interface BackupBucket {
   readonly target: BackupTarget;

@@ -264,6 +264,8 @@ export interface VolumeEngine {
     readonly snapshot: string;
     readonly name: string | undefined;
     readonly volumeName: string | undefined;
+    /** Opens the backup where the volume's key does not exist. */
+    readonly passphrase?: string | undefined;
     /** If the parent cannot be restored, the backup is a full one, and `onFull` gets the reason. */
     readonly parent?: EngineBackupRecord;
     readonly onFull?: (reason: string) => void;
@@ -342,6 +344,8 @@ export interface BackupStores {
   check(project: string, container: string): void;
   /** Existing backups can be read and deleted even where `check` refuses new ones. */
   open(project: string, container: string): EngineBackupStore;
+  /** Undefined for a container of this cloud. */
+  findTarget(container: string): { readonly passphrase?: string } | undefined;
 }
 
 export interface Projects {

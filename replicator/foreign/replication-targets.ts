@@ -20,9 +20,9 @@ export function replicationTargets(path: string): ReplicationTargets {
   let readTargets: (() => BackupTargets) | undefined;
   return {
     find: async (account, { target: name, bucket }) => {
-      const { allowsBucket, readBackupTargets } = await import('#common/http/s3-targets');
+      const { allowsBucket, readReplicationTargets } = await import('#common/http/s3-targets');
       const { sendS3 } = await import('#common/http/s3-client');
-      readTargets ??= cachedFile(path, readBackupTargets);
+      readTargets ??= cachedFile(path, readReplicationTargets);
       const targets = readTargets();
       const target = Object.hasOwn(targets, name) ? targets[name] : undefined;
       if (target === undefined || !allowsBucket({ target, bucket }, account.replace(/^AUTH_/, '')))

@@ -47,6 +47,9 @@ test('a backup in S3 is pruned, verified, and restored by its passphrase in anot
   const { nbd_unix: uri } = JSON.parse(
     await volume(cloud, 'create', 'db', '--size', '1MiB', '--encrypt', 'k', '--json'),
   );
+  expect(await volume(cloud, 'backup', 'db', '--to', place)).toMatch(
+    /^failed: .*--passphrase-file/s,
+  );
   for (const [at, name] of ['a', 'b'].entries()) {
     await withNbd(uri, (disk) => disk.write(at * 512, Buffer.alloc(512, name)));
     expect(await volume(cloud, 'backup', 'db', '--to', place, '--name', name, ...secret)).toContain(

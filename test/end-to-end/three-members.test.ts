@@ -138,7 +138,7 @@ test('a command sends its file to the controller, and the created key reaches al
 
 test('a member that is not the controller backs up a volume to a folder of its own', async () => {
   const folder = b.folder.path('..', 'backups');
-  await b.call('volume-backup', { volume: 'disk', folder });
+  await b.call('volume-backup', { volume: 'disk', folder, passphrase: 'some words' });
   expect(await b.call('volume-backup-verify', { folder })).toEqual([
     { backup: expect.any(String), readBytes: mib, comparedBytes: mib },
   ]);

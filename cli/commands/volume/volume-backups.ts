@@ -59,7 +59,7 @@ function backupCommand(): Command {
     .option('--full', 'a full backup, even if there is an earlier one')
     .option(
       '--passphrase-file <file>',
-      'encrypt the backup, so that any cloud can restore it with this passphrase',
+      'encrypt the backup, so that any cloud can restore it with this passphrase; an encrypted volume needs it with --to',
     )
     .action(
       async (
@@ -71,6 +71,11 @@ function backupCommand(): Command {
         const created = await callAtPlace(command, 'volume-backup', { volume, name, full });
         if (options.json === true) print(created);
         else printBackup(created, options);
+        // On standard error, which cron mails also for a job whose output is discarded.
+        if (created.keyId !== undefined && options.passphraseFile === undefined && options.to)
+          process.stderr.write(
+            "Warning: this backup has no passphrase, and would be lost with this cloud's keys. Add --passphrase-file.\n",
+          );
       },
     );
 }
@@ -85,7 +90,7 @@ function printBackup(created: CallResult<'volume-backup'>, options: PlaceOptions
     print(
       `Warning: earlier backups are damaged, so ${renderBytes(repairedBytes)} were sent again. Find them with pileus volume backup-verify.`,
     );
-  if (keyId !== undefined && options.passphraseFile === undefined)
+  if (keyId !== undefined && options.passphraseFile === undefined && options.to === undefined)
     print(
       `Only a cloud that has the key ${keyId} can restore it. With --passphrase-file, any cloud can.`,
     );

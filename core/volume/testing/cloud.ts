@@ -96,6 +96,8 @@ export async function startVolumeCloud(
     readonly clock?: Clock;
     readonly serversOf?: VolumeCoreOptions['serversOf'];
     readonly users?: Users;
+    /** The containers that count as being outside the cloud. */
+    readonly backupTargets?: Readonly<Record<string, { readonly passphrase?: string }>>;
   } = {},
 ): Promise<VolumeCloud> {
   const { database, engine, keys, images, imageVolumes, objects } =
@@ -158,6 +160,7 @@ export async function startVolumeCloud(
           }),
         },
         backups: {
+          findTarget: (container) => life.backupTargets?.[container],
           check: (_project, container) => {
             if (container.includes(':'))
               throw new Failure('invalid', 'bad-backup-place', 'no target');

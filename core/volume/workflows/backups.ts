@@ -69,12 +69,15 @@ function createWorkflow(core: VolumeCore): Workflow {
           if (row.encryption_key_id === null) await refuseInheritedKey(core, volumeId);
           await holdKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           const parent = row.parent_id === null ? undefined : await theBackup(core, row.parent_id);
+          const isEncrypted = row.encryption_key_id !== null;
+          const target = isEncrypted ? core.backups.findTarget(row.container) : undefined;
           let whyFull: string | undefined;
           let isRepaired = false;
           const record = await core.engine.backup({
             id: backupId,
             name: row.name ?? undefined,
             volumeName: restoredNames(row.volume_json).name ?? undefined,
+            passphrase: target?.passphrase,
             volume: volumeId,
             snapshot: row.snapshot_id ?? row.pin_id,
             store: storeOf(core, row),
@@ -101,6 +104,12 @@ function createWorkflow(core: VolumeCore): Workflow {
                 await recordFull(core, transaction, { row, operation, reason: whyFull });
               const text = `Backup ${row.parent_id} is damaged, so backup ${row.id} has its own copy of that data. Prefer the new backup`;
               if (isRepaired) await addBackupMessage(core, transaction, { row, operation, text });
+              if (target !== undefined && target.passphrase === undefined)
+                await addBackupMessage(core, transaction, {
+                  row,
+                  operation,
+                  text: `Backup ${row.id} would be lost with this cloud's keys. Ask the operator to give its target a passphrase in backup-targets.yaml`,
+                });
             },
           };
         },

@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest';
-import { backupFixture, blockBytes } from '../../../block-gateway/testing/backup-fixture.ts';
-import type { VolumeCallParts } from './find-volume.ts';
-import { volumeBackupCalls } from './volume-backup-calls.ts';
+import type { ListedBackup } from '#block-gateway/backups';
+import { withCode } from '#common/testing/failures';
+import { refuseNewWithoutPassphrase } from './volume-backup-calls.ts';
 
-test('a backup that cannot be opened does not stop the verification of the others', async () => {
-  const { write, backUp, calls, place } = await backupFixture();
-  await write(0, 1);
-  const [locked, plain] = [await backUp({ passphrase: 'secret' }), await backUp({ full: true })];
-  const handlers = volumeBackupCalls({
-    gateway: { backups: calls },
-    records: {},
-  } as VolumeCallParts);
-  expect(await handlers['volume-backup-verify']({ memberFolder: place }, () => {})).toMatchObject([
-    { backup: locked.prefix, readBytes: 0, obstacle: expect.stringContaining('passphrase') },
-    { backup: plain.prefix, readBytes: blockBytes },
-  ]);
+const bare: ListedBackup = { backup: 'v/1', volume: 'v', id: '1', state: 'complete', keyId: 'k' };
+
+test('a series without a passphrase goes on, also after an interrupted backup', () => {
+  const earlier = [bare, { backup: 'v/2', volume: 'v', id: '2', state: 'unfinished' } as const];
+  expect(refuseNewWithoutPassphrase('db', earlier)).toBeUndefined();
+});
+
+test.each<[string, ListedBackup[]]>([
+  ['is new', []],
+  ['has had a passphrase since', [bare, { ...bare, hasPassphrase: true }]],
+  ["has only Cinder's backups", [{ ...bare, backup: 'volume_v/backup_1' }]],
+])('a series that %s needs a passphrase', (_, earlier) => {
+  expect(() => refuseNewWithoutPassphrase('db', earlier)).toThrow(withCode('passphrase-needed'));
 });

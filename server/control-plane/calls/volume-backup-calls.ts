@@ -42,7 +42,10 @@ export function volumeBackupCalls(
       const keyId = await keyIdOf(volume);
       const onProgress = counting('Backing up changed blocks', report);
       const request = { volume, volumeName, name, full, passphrase, onProgress };
-      const created = await holding.create(await placeOf(parts, args), request);
+      const place = await placeOf(parts, args);
+      if (keyId !== undefined && passphrase === undefined && !('store' in place))
+        refuseNewWithoutPassphrase(volumeName, await backups.list(place, volume));
+      const created = await holding.create(place, request);
       return { ...created, ...(keyId !== undefined && { keyId }) };
     },
     'volume-backup-list': async (args) => {
@@ -90,6 +93,14 @@ export function volumeBackupCalls(
     'volume-backup-prune': (args) => prune(parts, holding, args),
     'volume-restore': (args, report) => restore(parts, args, report),
   };
+}
+
+/** A series that an earlier release began without one goes on, since a timer may be running it. */
+export function refuseNewWithoutPassphrase(volume: string, earlier: readonly ListedBackup[]): void {
+  const last = earlier.findLast(({ backup, state }) => state === 'complete' && !isOfCinder(backup));
+  if (last?.keyId !== undefined && last.hasPassphrase !== true) return;
+  const message = `Volume ${volume} is encrypted, so without a passphrase its backup would be lost with this cloud's keys. Add --passphrase-file FILE, and keep the passphrase outside the cloud`;
+  throw new Failure('invalid', 'passphrase-needed', message);
 }
 
 const asUnread = (backup: string) => (error: unknown) => {

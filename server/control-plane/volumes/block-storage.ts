@@ -4,6 +4,7 @@ import { checkBackupBucket, findBackupBucket } from '#block-gateway/backup-store
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import type { BackupTargets } from '#common/http/s3-targets';
+import { newPassphrase } from '#common/input/secrets';
 import type { OutgoingGate } from '#common/outgoing-gate';
 import { authenticatorFor } from '#core/identity';
 import {
@@ -104,6 +105,13 @@ function backupStores(
 ): BackupStores {
   return {
     check: (project, container) => checkBackupBucket(targets, project, container),
+    findTarget: (container) => {
+      const target = findBackupBucket(targets, container)?.target;
+      // As `--passphrase-file` reads it, with which another cloud opens the backups.
+      return target?.passphrase === undefined
+        ? target
+        : { passphrase: newPassphrase(target.passphrase) };
+    },
     open: (project, container) => {
       const location = findBackupBucket(targets, container);
       return location === undefined

@@ -127,7 +127,7 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
       move: unused,
     },
     objects: { find: unused, formatOf: unused, bytes: unused },
-    backups: { check: unused, open: unused },
+    backups: { check: unused, open: unused, findTarget: unused },
     projects,
     settings: defaultsOf(volumeSettings),
     host: 'here',

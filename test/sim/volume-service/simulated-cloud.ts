@@ -148,6 +148,7 @@ function neighboursOver({ keys, objects }: VolumeTestStorage): Neighbours {
       move: async () => {},
     },
     backups: {
+      findTarget: () => undefined,
       check: () => {},
       open: () => new MemoryBackups(objects),
     },

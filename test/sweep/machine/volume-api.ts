@@ -85,7 +85,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
       formatOf: unused,
       bytes: () => ({ sizeBytes: 0, hold: unused, async *read() {} }),
     },
-    backups: { check: () => undefined, open: () => stores.backups },
+    backups: { check: () => undefined, open: () => stores.backups, findTarget: () => undefined },
     backupCatalog: backupCatalog(stores.tables),
     projects: { exists: async () => true },
     settings: { ...defaultsOf(volumeSettings), restorableMs: 3 * pollMs },

@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox';
 import { isFailure } from '#common';
 import { closedObject } from '#core/api';
+import { findRows } from '#core/state';
 import { backupAttributesOf } from '../../backed-up-volume.ts';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
@@ -12,7 +13,7 @@ import { newRowColumns, visibleRow } from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
-import type { BackupRow } from '../../tables.ts';
+import type { BackupRow, VolumeRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 
@@ -53,6 +54,7 @@ export async function beginBackup(
     // An incremental backup must be in its parent's container.
     const container = spec.container || (parent?.container ?? core.settings.backupContainer);
     if (!spec.container) checkBackupContainer(core, volume.project_id, container);
+    await refuseWithoutPassphrase(core, transaction, volume, container);
     const now = core.clock.nowUs();
     const id = core.newId();
     const row: BackupRow = {
@@ -108,6 +110,23 @@ export function checkBackupContainer(core: VolumeCore, projectId: string, contai
       error,
     );
   }
+}
+
+/** A volume that has backups there goes on getting them, since a timer may be asking for them. */
+async function refuseWithoutPassphrase(
+  core: VolumeCore,
+  transaction: Tx,
+  { id, encryption_key_id: keyId }: VolumeRow,
+  container: string,
+): Promise<void> {
+  const target = keyId === null ? undefined : core.backups.findTarget(container);
+  if (target === undefined || target.passphrase !== undefined) return;
+  const own = { volume_id: id, container, made: 1 };
+  const earlier = await findRows(transaction, 'volume_backup', own, ['encryption_key_id']);
+  if (earlier.some((one) => one.encryption_key_id !== null)) return;
+  throw volumeFailure('invalid-backup', {
+    why: `volume ${id} is encrypted, and the target of ${container} has no passphrase, so the backup would be lost with this cloud's keys. Ask the operator to give that target a passphrase in backup-targets.yaml.`,
+  });
 }
 
 async function snapshotOf(
