@@ -32,8 +32,8 @@ export interface InspectionLimits {
 }
 
 /** `reason` is shown to the client, so it may quote only a short piece of the file. */
-export function refuse(format: ContentFormat | 'file', reason: string): Failure {
-  return new Failure('invalid', 'image-refused', `${format}: ${reason}`, {
+export function refuse(format: ContentFormat | 'file', reason: string, remedy = ''): Failure {
+  return new Failure('invalid', 'image-refused', `${format}: ${reason}${remedy && `. ${remedy}`}`, {
     facts: { format, reason },
     worded: true,
   });
@@ -41,10 +41,7 @@ export function refuse(format: ContentFormat | 'file', reason: string): Failure 
 
 /** For a disk whose data is partly in other files, which an upload must not make Pileus read. */
 export const refuseDependent = (format: ContentFormat, reason: string): Failure =>
-  refuse(
-    format,
-    `${reason}. Make one file of it first: qemu-img convert -O qcow2 FILE whole.qcow2`,
-  );
+  refuse(format, reason, 'Make one file of it first: qemu-img convert -O qcow2 FILE whole.qcow2');
 
 export function notADisk(format: string): Failure {
   const reason = `The file is in the format ${format}, which is not a supported disk format. Check the download, and unpack or convert it. To use its bytes as they are, declare the format raw`;
