@@ -81,6 +81,6 @@ export function expectStatus(response: S3Response, expected: readonly number[]):
     printable(
       `The backup target refused ${request.method} ${request.path} (${reason}). ${remedy}${needed}`,
     ),
-    { facts: { status, s3Code, region, retryAfterMs: parseRetryAfterMs(headers) } },
+    { facts: { status, s3Code, region, retryAfterMs: parseRetryAfterMs(headers) }, worded: true },
   );
 }

@@ -1,4 +1,4 @@
-/** A disk file that a running guest writes to lacks its latest writes, or changes while it is read. */
+/** The disk file of a running guest lacks its latest writes, or changes while it is read. */
 import * as fs from 'node:fs';
 import { Failure } from '../failure.ts';
 import { ifThere } from '../if-there.ts';

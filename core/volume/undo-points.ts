@@ -49,7 +49,7 @@ export async function deleteUndoPoints(core: VolumeCore, volumeId: string): Prom
     await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, id));
 }
 
-/** Before a revert. Other snapshots are allowed one size each, since the data is measured as one. */
+/** Before a revert. Other snapshots get one size each, since all are measured together. */
 export async function refuseFullUndoSpace(core: VolumeCore, volumeId: string): Promise<void> {
   const all = (await unlessMissing(core.engine.listSnapshots(volumeId))) ?? [];
   const points = all.filter(({ id }) => isUndoPoint(id));
@@ -62,7 +62,7 @@ export async function refuseFullUndoSpace(core: VolumeCore, volumeId: string): P
   });
 }
 
-/** Before a restore, a reimage or a copying retype, which delete all snapshots of the old content. */
+/** Before a restore, a reimage or a copying retype, which delete the old content's snapshots. */
 export async function refuseUndoPoints(core: VolumeCore, volumeId: string): Promise<void> {
   const last = (await unlessMissing(listUndoPoints(core, volumeId)))?.at(-1);
   if (last === undefined) return;

@@ -68,11 +68,11 @@ export function printVolumes(volumes: readonly VolumeSummary[]): void {
 
 export function printDeleted(volume: DeletedVolumeSummary, needsProject: boolean): void {
   const { id, name, kept_until: until } = volume;
-  const project = needsProject ? ` --project ${volume.project_id}` : '';
+  const project = needsProject ? `--project ${volume.project_id}` : '';
   print(`Deleted ${printableLine(name)}. To bring it back, until ${until}:`);
   print(runnable(`  pileus volume undelete ${id}`));
   print('Its space is freed then. To free it at once, for good:');
-  print(runnable(`  pileus volume delete ${id} --now${project}`));
+  print(runnable(`  pileus volume delete ${id} --now ${project}`.trimEnd()));
 }
 
 export function printDeletedVolumes(volumes: readonly DeletedVolumeSummary[]): void {

@@ -1,7 +1,7 @@
 /**
- * The changes of `pileus volume`. They pass the API's rules (`changes/`) and wait for its workflows,
- * so they exclude concurrent requests and survive a crash. A volume without a row, such as a root
- * disk, is changed in the engine.
+ * The changes of `pileus volume`. They pass the API's rules (`changes/`) and wait for its
+ * workflows, so they exclude concurrent requests and survive a crash. A volume without a row, such
+ * as a root disk, is changed in the engine.
  */
 
 import { Failure } from '#common';
