@@ -293,7 +293,7 @@ export const blockGatewaySettings = declareSettings({
     type: 'switch',
     default: false,
     about:
-      'Offers NBD multi-conn for writable exports, as `nbd-client -C` needs. A write that such a client resends after a timeout can then overwrite newer data.',
+      'Offers NBD multi-conn for writable exports, as `nbd-client -C` and fio with several jobs need. A write that such a client resends after a timeout can then overwrite newer data.',
   },
   iscsiPort: {
     type: 'integer',

@@ -38,7 +38,10 @@ export interface IscsiParts extends Pick<NbdServer, 'accept'> {
   readonly folder: string;
   readonly portal: Portal;
   readonly tables: Tables;
-  readonly volumes: Pick<VolumesOfGateway, 'credentials' | 'get' | 'onDetach' | 'writerRecords'>;
+  readonly volumes: Pick<
+    VolumesOfGateway,
+    'credentials' | 'get' | 'onDetach' | 'holding' | 'giveBack' | 'options'
+  >;
   isMember(): boolean;
   readonly clock: Clock;
   readonly net: Net;

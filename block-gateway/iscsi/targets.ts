@@ -230,15 +230,22 @@ export class IscsiTargets {
   private async disconnect(target: Target): Promise<void> {
     target.served = undefined;
     if (this.isRunning) await this.tgt.disconnect(target.name);
-    const { fence, volumes } = this.parts;
+    const { fence } = this.parts;
     const { iqn } = target.name;
-    // The file sends no DISC, so only the initiator's logout ends its record as a writer.
+    // The file sends no DISC, so only the initiator's logout ends its hold.
     const hasLeft = fence.loggedOut.delete(iqn) && fence.written.has(iqn);
-    const [volume = '', id] = target.key.split('.');
-    if (hasLeft)
-      await volumes.writerRecords.forget(volume, (one) => one.attachment === id && !one.address);
     await target.file.close();
+    if (hasLeft) await this.giveBack(target);
     fence.written.delete(iqn);
+  }
+
+  /** Unless the initiator has taken the volume, or has continued at another member. */
+  private async giveBack({ key }: Target): Promise<void> {
+    const { volumes } = this.parts;
+    const [volume = '', id = ''] = key.split('.');
+    const own = (await volumes.holding(volume)).holders.find((one) => one.attachment === id);
+    if (own?.kind === 'export' && own.gateway === volumes.options.gateway)
+      await volumes.giveBack(volume, id, own.generation);
   }
 
   private async remove(target: Target): Promise<void> {

@@ -5,7 +5,7 @@ import { volumeIdOf } from '../volumes/contents/content-row.ts';
 import type { HeldVolume } from '../volumes/holder/held-volume.ts';
 import { readPatiently } from '../volumes/holder/patient-read.ts';
 import type { NbdWriter, WriterPolicy } from '../volumes/holder/router.ts';
-import type { RouterParts } from '../volumes/holder/sole-router.ts';
+import { mayBeRemote, type RouterParts } from '../volumes/holder/sole-router.ts';
 import { isBusyOrUnreachable } from '../volumes/open-volumes.ts';
 import { isMemberGuest, WriteBack } from './write-back.ts';
 
@@ -57,8 +57,8 @@ export class MemberWriters implements WriterPolicy {
   outlivesGateway(writer: NbdWriter): boolean {
     const { client, volume } = writer;
     if (client.host !== undefined) return !this.isWriteBack(writer);
-    if (client.remote === true || client.via !== undefined) return true;
-    return volume.isReplicated && !(client.local && this.mayWriteBackLocally);
+    if (mayBeRemote(client) || client.via !== undefined) return true;
+    return volume.isReplicated && !this.mayWriteBackLocally;
   }
 
   /** A client that may have lost writes gets errors instead. Such a guest prevents a takeover. */
@@ -131,6 +131,7 @@ export class MemberWriters implements WriterPolicy {
     this.reviewing.add(volume);
     await this.inBackground(volume, async () => {
       await this.cutDetached(state);
+      if (state.writers.size > 0) await this.parts.seats.review(volumeIdOf(volume.head));
       await state.update();
       await this.followGuest(volume, state);
     });

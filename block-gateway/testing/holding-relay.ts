@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 export async function startHoldingRelay(port: number) {
   const upstreams = new Set<Socket>();
+  let repliedBytes = 0;
   let held: [Socket, Buffer][] | undefined;
   const server = createServer((client) => {
     const upstream = connect({ host: '127.0.0.1', port });
@@ -11,7 +12,10 @@ export async function startHoldingRelay(port: number) {
     for (const socket of [client, upstream]) socket.on('error', () => socket.destroy());
     // The client's close is never passed on, so the server cannot tell that it has gone.
     client.on('data', (bytes: Buffer) => held?.push([upstream, bytes]) ?? upstream.write(bytes));
-    upstream.on('data', (bytes: Buffer) => client.writable && client.write(bytes));
+    upstream.on('data', (bytes: Buffer) => {
+      repliedBytes += bytes.length;
+      if (client.writable) client.write(bytes);
+    });
     upstream.on('close', () => {
       upstreams.delete(upstream);
       client.destroy();
@@ -22,6 +26,7 @@ export async function startHoldingRelay(port: number) {
     port: (server.address() as AddressInfo).port,
     /** The connections that the server has not closed. */
     connections: () => upstreams.size,
+    repliedBytes: () => repliedBytes,
     heldBytes: () => (held ?? []).reduce((sum, [, bytes]) => sum + bytes.length, 0),
     hold(): void {
       held = [];

@@ -89,6 +89,8 @@ export interface WorkerCalls {
 export interface MainCalls {
   /** The volume has failed, or one of its connections has ended. */
   changed(instance: number): Promise<void>;
+  /** Before a connection's first write (`WriteRight.acquire`). */
+  acquire(instance: number, connection: number): Promise<void>;
   /** A step of a group snapshot's barrier. */
   meet(meeting: number, step: 'arrive' | 'paused'): Promise<void>;
   /** Returns the file's path. */

@@ -288,7 +288,6 @@ export class MovableVolume implements Movable {
     if (!(current instanceof RemoteVolume)) return placed.here?.transmit();
     const socket = placed.here?.detach();
     if (socket === undefined) return placed.client.connection.destroy();
-    placed.client.session.noteMoved();
     const { id, served } = current.serve(placed.client, socket);
     placed.here = undefined;
     placed.there = { volume: current, id };

@@ -127,6 +127,12 @@ export class RemoteVolume implements VolumeControl {
     this.clients.delete(id);
   }
 
+  async acquire(id: number): Promise<void> {
+    const remote = this.clients.get(id);
+    if (remote === undefined) throw closed();
+    await remote.client.session.right.acquire();
+  }
+
   async handOver(isRequired: boolean): Promise<ReadonlyMap<number, DetachedSocket>> {
     return new Map(await this.calls.handOver(isRequired));
   }
@@ -176,6 +182,5 @@ function noteReport(remote: RemoteClient, { counts, isClosed }: ConnectionReport
   const { connection, terms, session } = remote.client;
   terms.attachment.meter?.merge(added);
   connection.count(added);
-  session.hasWritten ||= added[ioOffsets.write] !== 0;
   if (added[ioOffsets.read] !== 0 || added[ioOffsets.write] !== 0) session.noteRead(0, 0);
 }

@@ -81,7 +81,8 @@ class VolumeWorker implements WorkerCalls {
     const { engine, buffers } = running;
     this.hasSeveralMachines = request.hasSeveralMachines;
     const onChange = () => void main.changed(request.instance);
-    const parts = { context: engine.context, buffers, main, onChange };
+    const acquire = (connection: number) => main.acquire(request.instance, connection);
+    const parts = { context: engine.context, buffers, main, onChange, acquire };
     const volume = new WorkerVolume(await reopen(engine, request), parts);
     this.volumes.set(request.instance, volume);
     return volume.report();

@@ -5,6 +5,7 @@ import type { Engine } from '../engine/engine.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import type { BarrierParticipant } from '../engine/points/group-barrier.ts';
 import type { CacheFigures } from '../engine/reading/block-cache.ts';
+import { closed } from '../engine/segments/segments.ts';
 import { lendLogs } from './borrowed-logs.ts';
 import {
   callsOf,
@@ -45,7 +46,7 @@ export class WorkerEngines {
   private readonly engine: Engine;
   private readonly setup: WorkerSetup;
   private readonly threads = new Map<number, Thread>();
-  private readonly owners = new Map<number, Resident>();
+  private readonly owners = new Map<number, { owner: Resident; volume: RemoteVolume }>();
   private readonly meetings = new Map<number, BarrierParticipant>();
   private lastNumber = 0;
 
@@ -57,7 +58,9 @@ export class WorkerEngines {
     offerCalls<MainCalls>(workers.threads, {
       ...lendLogs(logFiles),
       removeMarker: (volumeId) => openMarkers.remove(volumeId),
-      changed: async (instance) => await this.owners.get(instance)?.poll(),
+      changed: async (instance) => await this.owners.get(instance)?.owner.poll(),
+      acquire: (instance, connection) =>
+        this.owners.get(instance)?.volume.acquire(connection) ?? Promise.reject(closed()),
       meet: async (meeting, step) => await this.meetings.get(meeting)?.[step]?.(),
     });
   }
@@ -111,13 +114,13 @@ export class WorkerEngines {
       slice: number,
       hasSeveralMachines: this.engine.context.cluster.hasSeveralMachines(),
     });
-    this.owners.set(instance, owner);
     const withMeeting = <T>(meeting: BarrierParticipant, pin: (at: number) => Promise<T>) => {
       const at = ++this.lastNumber;
       this.meetings.set(at, meeting);
       return pin(at).finally(() => this.meetings.delete(at));
     };
     const volume = new RemoteVolume({ worker, instance, withMeeting }, report);
+    this.owners.set(instance, { owner, volume });
     volume.ended.addEventListener('abort', () => this.owners.delete(instance));
     return volume;
   }

@@ -30,6 +30,7 @@ export interface WorkerVolumeParts {
   readonly buffers: IoBuffers;
   readonly main: Pick<MainCalls, 'meet'>;
   readonly onChange: () => void;
+  readonly acquire: (connection: number) => Promise<void>;
 }
 
 interface Served {
@@ -206,7 +207,13 @@ export class WorkerVolume {
           : read(),
     };
     // Only connections that fence no other leave the main thread, so each is a session by itself.
-    const session = new Sessions(context).join(writer, context.clock.monotonicMs(), true);
+    let isHeld = false;
+    const acquire = async () => {
+      if (!isHeld) await this.parts.acquire(id);
+      isHeld = true;
+    };
+    const right = { isHeld: () => isHeld, isFenced: () => false, acquire };
+    const session = new Sessions(context.log).join({ writer, right, isMultiConn: false });
     return new LimitedDevice({ seat: { volume }, writer, policy: () => policy, session });
   }
 }

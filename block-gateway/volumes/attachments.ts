@@ -11,7 +11,6 @@ import type { Attachment, AttachmentCredentials, AttachRequest } from './service
 
 export const attachmentTable = 'volume-attach';
 const attachmentsMax = 1000;
-const fencedMax = 16;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 
 export interface AttachmentsOptions {
@@ -27,8 +26,8 @@ interface AttachmentRow extends Attachment {
   readonly next?: string;
   /** Absent in the rows of releases to 0.5.0. */
   readonly multiattach?: boolean | undefined;
-  /** Its clients that have lost the volume to another (`sole-writer.ts`). */
-  readonly fenced?: readonly { readonly address: string; readonly untilUs?: number }[] | undefined;
+  /** Once it has been taken: the generation that `nonce` was issued for (`holder/holdings.ts`). */
+  readonly generation?: number | undefined;
 }
 
 /** An attachment, with the nonce of the credentials that the client presented. */
@@ -80,8 +79,12 @@ export class Attachments {
   }
 
   async credentials(volume: string, id: string): Promise<AttachmentCredentials> {
+    return this.withSecrets(await this.get(volume, id));
+  }
+
+  async get(volume: string, id: string): Promise<AuthenticatedAttachment> {
     const row = await this.find(volume, id);
-    if (row !== undefined) return this.withSecrets(row);
+    if (row !== undefined) return row;
     throw missingAttachment(volume, id);
   }
 
@@ -100,25 +103,13 @@ export class Attachments {
     return nonce;
   }
 
-  async setFenced(
-    { volume, id, address }: Pick<Attachment, 'volume' | 'id'> & { readonly address: string },
-    forMs: number,
-  ): Promise<void> {
-    const end = forMs < Infinity && { untilUs: this.options.clock.latestUs() + forMs * 1000 };
-    await this.change(volume, id, ({ fenced: before = [], ...row }) => {
-      const fenced = before.filter((one) => one.address !== address);
-      if (forMs > 0) fenced.push({ address, ...end });
-      return fenced.length === 0 ? row : { ...row, fenced: fenced.slice(-fencedMax) };
-    });
-  }
-
-  /** Removes the fences of the clients that `select` accepts. */
-  async liftFences(volume: string, select: (id: string, address: string) => boolean) {
-    for (const text of await exportAttachments(this.options.tables, volume)) {
-      const { id, fenced = [] } = decodeRow(Buffer.from(text));
-      for (const { address } of fenced)
-        if (select(id, address)) await this.setFenced({ volume, id, address }, 0);
-    }
+  /** Replaces the credentials, unless a later generation has. Returns the valid nonce. */
+  async issue(volume: string, id: string, generation: number): Promise<string> {
+    const nonce = randomHex(this.options.random, 16);
+    const row = await this.change(volume, id, ({ next: _ended, ...present }) =>
+      (present.generation ?? 0) >= generation ? present : { ...present, nonce, generation },
+    );
+    return row.nonce;
   }
 
   private async change(
@@ -218,6 +209,7 @@ export async function importAttachment(tables: Tables, volume: string, text: str
     bytes: 0,
     body: Buffer.alloc(0),
   });
+  return row;
 }
 
 function same(a: string, b: string): boolean {
@@ -241,7 +233,7 @@ function withoutNonces({ id, volume, mode, note, createdUs, snapshot }: Attachme
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
-  return { ...withoutNonces(row), nonce, multiattach: row.multiattach, fenced: row.fenced };
+  return { ...withoutNonces(row), nonce, multiattach: row.multiattach, generation: row.generation };
 }
 
 function refOf(volume: string, id: string): RowRef {
@@ -273,6 +265,6 @@ function decodeRow(meta: Buffer): AttachmentRow {
     ...(next === undefined ? {} : { next }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
-    ...(Array.isArray(json.fenced) && { fenced: json.fenced.map(Object) }),
+    ...(json.generation !== undefined && { generation: fields.whole('generation') }),
   };
 }

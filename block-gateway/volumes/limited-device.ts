@@ -108,8 +108,10 @@ export class LimitedDevice implements NbdDevice {
     await this.volume.zero(offset, length, admitted);
   }
 
+  /** A fenced client's earlier writes may be gone. */
   flush(): Promise<void> {
-    return this.volume.flush();
+    const { right } = this.session;
+    return right.isFenced() ? right.acquire() : this.volume.flush();
   }
 
   prefetch(offset: number, length: number): void {

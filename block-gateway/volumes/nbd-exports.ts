@@ -24,10 +24,11 @@ import type {
 import type { AuthenticatedAttachment } from './attachments.ts';
 import { isMovable } from './holder/held-volume.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';
+import { holds } from './holder/holding.ts';
+import { readHolding } from './holder/holding-row.ts';
 import type { NbdWriter } from './holder/router.ts';
+import type { ConnectionEnd } from './holder/seats.ts';
 import { type SessionConnection, Sessions } from './holder/sessions.ts';
-import type { StoredFence } from './holder/sole-writer.ts';
-import type { ConnectionEnd, WriterRecord } from './holder/writer-records.ts';
 import { LimitedDevice } from './limited-device.ts';
 import { bestEffort } from './points.ts';
 import type { OpenPoint } from './service.ts';
@@ -67,13 +68,13 @@ interface Granted {
   readonly attachment?: string;
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
-  readonly fenced?: AuthenticatedAttachment['fenced'];
+  readonly generation?: number | undefined;
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
   readonly readOnly: boolean;
 }
 
-type Opened = NbdAttachment & { readonly writer?: NbdWriter; readonly session?: SessionConnection };
+type Opened = NbdAttachment & { readonly writer?: NbdWriter };
 
 const contextsMax = 64;
 /** Snapshot IDs contain no colon, so they never match. */
@@ -92,13 +93,11 @@ class VolumeExports implements NbdExports {
   /** By volume, each connection's disconnect function and grant. */
   private readonly cuts = new Map<string, Map<() => void, Granted>>();
   private readonly sessions: Sessions;
-  /** Fences are stored in the order of their changes. */
-  private storing = Promise.resolve();
 
   constructor(volumes: VolumesOfGateway, options: VolumeExportsOptions) {
     this.volumes = volumes;
     this.options = options;
-    this.sessions = new Sessions(volumes.routerParts.context);
+    this.sessions = new Sessions(volumes.routerParts.context.log);
     volumes.onDetach((volume, ended) => {
       for (const [cut, by] of this.cuts.get(volume) ?? []) if (isOf(by, ended)) cut();
     });
@@ -147,7 +146,6 @@ class VolumeExports implements NbdExports {
   }
 
   async attach(name: string, options: AttachOptions): Promise<NbdAttachment> {
-    const sinceMs = this.volumes.routerParts.context.clock.monotonicMs();
     const granted = await this.grant(name, options.client);
     if (granted === undefined) {
       const error = missingVolume(name.slice(0, 36));
@@ -158,7 +156,7 @@ class VolumeExports implements NbdExports {
     const opened: Opened =
       granted.readOnly || info.sealed || info.mirror === true
         ? await this.openPoint(granted)
-        : await this.openVolume(granted, options, sinceMs);
+        : await this.openVolume(name, granted, options);
     if (options.client.host !== undefined) this.replace(granted);
     const { meter, leave } = this.volumes.routerParts.traffic.join(granted.volume, {
       attachment: granted.attachment,
@@ -192,10 +190,10 @@ class VolumeExports implements NbdExports {
       )
         throw missingVolume(name.slice(0, 36));
     } catch (error) {
+      opened.noteEnd?.('interrupted');
       release();
       throw error;
     }
-    opened.session?.noteReady();
     return { ...opened, isImmutable: isImmutable(granted, info), meter, release };
   }
 
@@ -224,7 +222,10 @@ class VolumeExports implements NbdExports {
     await this.options.ready;
     const { host } = client;
     if (host === undefined)
-      return await this.withinProject(await this.grantAnyone(name, client), client);
+      return await this.withinProject(
+        await this.unlessEnded(await this.grantAnyone(name, client)),
+        client,
+      );
     const known = await this.volumes.attachments.authenticate(name);
     if (known === undefined) return undefined;
     // A relaying gateway has checked the host itself.
@@ -234,6 +235,13 @@ class VolumeExports implements NbdExports {
     if (isTrusted) return grantOf(known);
     const of = { volume: known.volume, attachment: known.id };
     return (await this.options.isAt?.(host, of)) === true ? grantOf(known) : undefined;
+  }
+
+  /** A taker's secret is valid only while the volume's row names its generation. */
+  private async unlessEnded(granted: Granted | undefined): Promise<Granted | undefined> {
+    if (granted?.generation === undefined) return granted;
+    const holding = await readHolding(this.volumes.options.tables, granted.volume);
+    return holds(holding, granted.attachment ?? '', granted.generation) ? granted : undefined;
   }
 
   private async withinProject(
@@ -270,46 +278,63 @@ class VolumeExports implements NbdExports {
   }
 
   private async openVolume(
+    name: string,
     granted: Granted,
-    { client, contexts, cut }: AttachOptions,
-    sinceMs: number,
+    options: AttachOptions,
   ): Promise<Opened> {
-    const { volume: id, attachment, nonce } = granted;
+    const { client, contexts } = options;
+    const { volume: id, attachment, nonce, generation } = granted;
+    const { seats, context } = this.volumes.routerParts;
     const { volume, release } = await this.volumes.hold(id);
     const points = new Map<string, OpenPoint>();
     const ending = new AbortController();
     const credential = attachment === undefined ? undefined : `${attachment}.${nonce}`;
+    let how: ConnectionEnd = 'broken';
+    const noteEnd = (noted: ConnectionEnd) => {
+      if (how !== 'closed') how = noted;
+    };
+    const cut = () => {
+      noteEnd('interrupted');
+      options.cut();
+    };
     const writer: NbdWriter = { volume, client, credential, cut, gone: ending.signal };
-    let record: WriterRecord | undefined;
-    let session: SessionConnection | undefined;
-    let how: ConnectionEnd['how'] = 'broken';
     const end = () => {
       this.volumes.nbdWriters.delete(writer);
       ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));
-      record?.leave(async () => {
-        // A worker knows how the connection ended only when it has closed it.
-        await this.volumes.threads?.disconnected();
-        return { how, hasWritten: session?.hasWritten === true };
-      });
-      record = undefined;
       release();
       for (const point of points.values()) releaseInBackground(point);
     };
+    const { writeThrough, nbdMultiConn } = context.settings;
+    let session: SessionConnection;
+    let isReplaced = () => false;
     try {
       for (const context of contexts) {
         const snapshot = context.slice(dirtyBitmapPrefix.length);
         points.set(context, await this.volumes.openReadOnly(id, { snapshot }));
       }
-      if (client.host === undefined) record = await this.recordOf(granted, client);
+      const right = await seats.join({
+        ...writer,
+        volume: id,
+        attachment: attachment ?? '',
+        generation,
+        isShared: granted.multiattach !== false,
+        isGranted: async () => (await this.grantAnyone(name, client))?.nonce === nonce,
+        isReplaced: () => isReplaced(),
+        // A worker knows how the connection ended only when it has closed it.
+        howItEnded: async () => {
+          await this.volumes.threads?.disconnected();
+          return how;
+        },
+      });
+      const isPlain = generation === undefined && client.host === undefined;
+      session = this.sessions.join({ writer, right, isMultiConn: nbdMultiConn && isPlain });
+      isReplaced = () => session.isReplaced;
     } catch (error) {
+      how = 'interrupted';
       end();
       throw error;
     }
     const policy = () => this.volumes.router.writers;
-    const { writeThrough } = this.volumes.routerParts.context.settings;
-    const fence = this.fenceOf(granted, client);
-    const joined = this.sessions.join({ ...writer, fence, record }, sinceMs, granted.multiattach);
-    session = joined;
     const isWriteThrough = () =>
       writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always';
     const rules = () => ({
@@ -321,10 +346,9 @@ class VolumeExports implements NbdExports {
     const seat = isMovable(volume) ? volume : { volume };
     return {
       writer,
-      session,
       isWriteThrough,
       place: isMovable(volume)
-        ? (connection, terms) => volume.serve({ writer, session: joined, connection, terms, rules })
+        ? (connection, terms) => volume.serve({ writer, session, connection, terms, rules })
         : undefined,
       device: new LimitedDevice({ seat, writer, policy, session }),
       readOnly: false,
@@ -333,39 +357,9 @@ class VolumeExports implements NbdExports {
         if (point === undefined) throw missingVolume(context);
         return seat.volume.changedSince(point.volume, { offset, length, runsMax }).map(dirtyRun);
       },
-      noteEnd: (noted) => {
-        if (how !== 'closed') how = noted;
-      },
+      noteEnd,
       release: end,
     };
-  }
-
-  private recordOf(granted: Granted, { address = '', remote }: NbdClient): Promise<WriterRecord> {
-    return this.volumes.writerRecords.join(granted.volume, {
-      attachment: granted.attachment ?? '',
-      address,
-      isRemote: remote === true,
-      isShared: granted.multiattach !== false,
-    });
-  }
-
-  private fenceOf(granted: Granted, { host, address = '' }: NbdClient): StoredFence | undefined {
-    const { volume, attachment: id, fenced = [] } = granted;
-    if (id === undefined || host !== undefined) return undefined;
-    const { attachments, routerParts } = this.volumes;
-    const report = (err: unknown) => {
-      // A revoked attachment needs no fence.
-      if (isFailure(err, 'missing')) return;
-      const message = 'Could not store which client is fenced. Detach the one that must not write';
-      routerParts.context.log.warn({ err, volumeId: volume, attachment: id }, message);
-    };
-    const store = (forMs: number) => {
-      const write = () => attachments.setFenced({ volume, id, address }, forMs);
-      this.storing = this.storing.then(write).catch(report);
-    };
-    const fence = fenced.find((one) => one.address === address);
-    const untilUs = fence === undefined ? 0 : (fence.untilUs ?? Infinity);
-    return { isSet: untilUs > routerParts.context.clock.earliestUs(), store };
   }
 
   private async openPoint(granted: Granted): Promise<NbdAttachment> {
@@ -403,9 +397,17 @@ class VolumeExports implements NbdExports {
 }
 
 function grantOf(known: AuthenticatedAttachment): Granted {
-  const { volume, id, nonce, mode, multiattach, fenced, snapshot } = known;
+  const { volume, id, nonce, mode, multiattach, generation, snapshot } = known;
   const point = snapshot !== undefined && { snapshot };
-  return { volume, attachment: id, nonce, multiattach, fenced, ...point, readOnly: mode === 'ro' };
+  return {
+    volume,
+    attachment: id,
+    nonce,
+    multiattach,
+    generation,
+    ...point,
+    readOnly: mode === 'ro',
+  };
 }
 
 /** Any other read-only export shows each connection the volume as it was when that opened. */

@@ -19,6 +19,7 @@ import type { VolumeQos } from '../engine/qos.ts';
 import type { ReadOnlyVolume } from '../engine/reading/read-only-volume.ts';
 import type { Volume } from '../engine/volume.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
+import type { Holder, Holding } from './holder/holding.ts';
 import type { IndexEntry, IndexPage } from './index-rows.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 
@@ -177,13 +178,29 @@ export interface AttachRequest {
   readonly multiattach?: boolean;
 }
 
-/** A client other than a guest that may write, and has not closed the volume. */
+export interface TakeRequest {
+  readonly volume: string;
+  readonly attachment: string;
+  /** For display. */
+  readonly host?: string | undefined;
+  /** Displaces another holder: any, or only one without a connection. Never a server. */
+  readonly force?: boolean | 'idle' | undefined;
+  /** Joins the present holder, for a live migration. */
+  readonly beside?: boolean | undefined;
+}
+
+export interface VolumeHolding extends Holding {
+  readonly holders: readonly (Holder & { readonly isConnected: boolean })[];
+}
+
+/** A holder other than a server, or a connected client that could become one. */
 export interface VolumeWriter {
   /** Empty for a client that named the volume by its ID. */
   readonly attachment: string;
-  /** Empty on a unix socket, and for iSCSI. */
+  /** Its host's name or address, if known. */
   readonly address: string;
   readonly isConnected: boolean;
+  readonly hasHungUp?: boolean;
 }
 
 export interface OpenVolume<Opened = Volume> {
@@ -234,7 +251,12 @@ export interface VolumeService {
   connected(ids: readonly string[]): Promise<readonly string[]>;
   /** They are stored, so they include the clients that an outage has disconnected. */
   writers(id: string): Promise<readonly VolumeWriter[]>;
-  /** Forgets the writers and the fenced clients that have no connection, and returns them. */
+  holding(id: string): Promise<VolumeHolding>;
+  /** Gives the attachment the volume and new credentials. Returns the generation. */
+  take(request: TakeRequest): Promise<number>;
+  /** Ends the attachment's hold, or only that of `generation`. */
+  giveBack(volume: string, attachment: string, generation?: number): Promise<void>;
+  /** Releases the holders and the fenced exports that have no connection. Returns the former. */
   releaseWriters(id: string): Promise<readonly VolumeWriter[]>;
   /** Keeps the `new` or the `old` content and deletes the other. Only the first call counts. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;

@@ -22,13 +22,14 @@ import { Connections, connectedFailure, sparesClients } from './holder/connectio
 import { DefaultDurability } from './holder/default-durability.ts';
 import { type HeldVolume, isMovable } from './holder/held-volume.ts';
 import { type Detached, holderCalls } from './holder/holder-calls.ts';
+import { deleteHolding } from './holder/holding-row.ts';
+import { Holdings, invalidateHolding } from './holder/holdings.ts';
 import { type ReportVolumes, volumeReports } from './holder/reports.ts';
 import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
+import { Seats } from './holder/seats.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
 import { usageOf } from './holder/usage.ts';
-import { listWriters, releaseWriters } from './holder/volume-writers.ts';
-import { WriterRecords } from './holder/writer-records.ts';
 import { findByName, type IndexPage, pageIndex, settleIndex } from './index-rows.ts';
 import { hasLostLog, LostLogs } from './lost-logs.ts';
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
@@ -75,9 +76,11 @@ export class VolumesOfGateway implements Volumes {
   readonly defaultDurability: DefaultDurability;
   readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
-  readonly writerRecords: WriterRecords;
-  readonly writers = (id: string) => listWriters(this, id);
-  readonly releaseWriters = (id: string) => releaseWriters(this, id);
+  readonly holding = (id: string) => this.holdings.get(id);
+  readonly take: Volumes['take'] = (request) => this.holdings.take(request);
+  readonly giveBack: Volumes['giveBack'] = (...call) => this.holdings.giveBack(...call);
+  readonly writers = (id: string) => this.holdings.writers(id);
+  readonly releaseWriters = (id: string) => this.holdings.releaseUnconnected(id);
   readonly routerParts: RouterParts;
   readonly report: ReportVolumes;
   readonly reader: PointReader;
@@ -89,6 +92,7 @@ export class VolumesOfGateway implements Volumes {
   router: Router;
   readonly options: VolumesOptions;
   private readonly engine: Engine;
+  private readonly holdings: Holdings;
   private readonly held: OpenVolumes;
   private readonly left: UnclosedVolumes;
   private readonly points: Points;
@@ -126,11 +130,11 @@ export class VolumesOfGateway implements Volumes {
     this.expiry = new Expiry(points, { context, router, open: held });
     this.snapshots = new Snapshots({ context, router, points, random });
     this.heads = new ContentHeads(options, { held, reader: this.reader, router });
-    const parts = { context, held, points, heads: this.heads, traffic: new Traffic(clock) };
-    this.writerRecords = new WriterRecords(context);
+    this.holdings = new Holdings(context, this.attachments, router);
+    const [traffic, seats] = [new Traffic(clock), new Seats(context)];
+    const parts = { context, held, points, heads: this.heads, traffic, seats };
     const local = holderCalls({
       ...parts,
-      writerRecords: this.writerRecords,
       delete: (head, how) =>
         sparesClients(how)
           ? this.connections.whileUnconnected(volumeIdOf(head), () => this.deleteHere(head, how))
@@ -261,7 +265,8 @@ export class VolumesOfGateway implements Volumes {
       if (sparesClients(options) && present.epoch !== head.epoch) this.router.checkRouted(present);
     });
     for (const attachment of await this.attachments.list(id)) await this.detach(id, attachment.id);
-    await this.writerRecords.forget(id, () => true);
+    await this.routerParts.seats.settled([id]);
+    await deleteHolding(tables, id);
     await this.replacements.deleteSpares(id);
     await this.held.end(head.id, 'unwanted');
     await this.points.purge(head);
@@ -369,8 +374,10 @@ export class VolumesOfGateway implements Volumes {
     let before = await this.heads.get(id);
     checkReady(before);
     // The open removes the evidence.
-    if (hasLostLog(this.engine.context, before))
+    if (hasLostLog(this.engine.context, before)) {
       await this.lostLogs.note(id, this.options.clock.latestUs());
+      await invalidateHolding(this.options, volumeIdOf(before));
+    }
     const volume = await this.engine.open(id, (head) => {
       this.router.checkRouted(head);
       this.left.check(head, this.options.gateway);
@@ -432,7 +439,7 @@ export class VolumesOfGateway implements Volumes {
     await this.attachments.revoke(volume, attachment);
     await this.router.disconnect(volume, { attachment });
     if (options.force === true) await this.router.fence(volume, attachment);
-    await this.writerRecords.forget(volume, (one) => one.attachment === attachment);
+    await this.holdings.forget(volume, attachment);
   }
 
   offerAttachment(volume: string, attachment: string): Promise<AttachmentCredentials> {

@@ -51,10 +51,6 @@ export const exportNameOf = ({ uri }: ExportAddress): string =>
 export const volumeIdOf = (address: ExportAddress): string =>
   exportNameOf(address).replace(/\..*/, '');
 
-/** Whether the export reserves its volume for one host. Its own name follows the volume's ID. */
-export const isExclusive = (address: ExportAddress): boolean =>
-  /^[^.]+\.mount-/.test(exportNameOf(address));
-
 /** An export stays the same when another gateway serves it. */
 export const isSameExport = (one: ExportAddress, other: ExportAddress): boolean =>
   exportNameOf(one) === exportNameOf(other) && one.psk === other.psk;

@@ -40,7 +40,7 @@ export class LinkDaemon extends LinkFiles {
       full: 'the cloud is full',
       unreachable: `no gateway opens the volume (${detail})`,
       revoked: 'its export has been revoked',
-      outdated: 'the volume no longer has its last writes, as after a restore',
+      outdated: 'another host has the volume, or the volume was restored. See pileus volume show',
     }[condition];
   }
 

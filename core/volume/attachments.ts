@@ -4,7 +4,7 @@
  */
 import { isIPv6 } from 'node:net';
 import { unlessMissing } from '#core/operations';
-import { deleteRows, findRows, insertRows, updateRows } from '#core/state';
+import { deleteRows, insertRows, updateRows } from '#core/state';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
@@ -17,7 +17,6 @@ import { findRow, touchRow } from './rows.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
-import { isMount, refuseSecondWriter } from './writers.ts';
 
 export interface Connector {
   readonly host?: string | undefined;
@@ -75,10 +74,6 @@ export async function reserve(
     created_at_us: core.clock.nowUs(),
     attached_at_us: null,
   };
-  refuseSecondWriter(
-    row,
-    await findRows(transaction, 'volume_attachment', { volume_id: volume.id }),
-  );
   await insertRows(transaction, 'volume_attachment', row);
   return row;
 }
@@ -228,17 +223,13 @@ export async function disconnect(
   });
 }
 
-/**
- * Disconnects the client. The volume stays attached until the row is deleted. A mount is always
- * fenced, because the next one may begin at once, also if the first one's gateway is cut off.
- */
+/** Disconnects the client. The volume stays attached until the row is deleted. */
 export async function endConnection(
   core: VolumeCore,
   row: AttachmentRow,
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
-  const how = isMount(row) ? { force: true } : options;
-  await ignoreMissingResource(() => core.engine.detach(row.volume_id, engineIdOf(row), how));
+  await ignoreMissingResource(() => core.engine.detach(row.volume_id, engineIdOf(row), options));
 }
 
 export async function setStage(

@@ -130,12 +130,37 @@ export interface EngineConnection {
   readonly sinceUs: number;
 }
 
-/** A client other than a guest that may write, and has not closed the volume. */
+/** A holder other than a server, or a connected client that could become one. */
 export interface EngineWriter {
   /** Empty for a client of the local socket. */
   readonly attachment: string;
+  /** Its host's name or address, if known. */
   readonly address: string;
   readonly isConnected: boolean;
+  /** Its client ended the connection without closing the volume, as a killed program does. */
+  readonly hasHungUp?: boolean;
+}
+
+export interface EngineHolding {
+  readonly generation: number;
+  readonly holders: readonly {
+    readonly attachment: string;
+    readonly kind: 'taken' | 'export' | 'server';
+    readonly host: string;
+    readonly generation: number;
+    readonly sinceUs: number;
+    readonly isConnected: boolean;
+  }[];
+  /** The plain exports that may not write until they are released. */
+  readonly fenced: readonly string[];
+}
+
+export interface EngineTake {
+  readonly volume: string;
+  readonly attachment: string;
+  readonly host?: string | undefined;
+  readonly force?: boolean | 'idle' | undefined;
+  readonly beside?: boolean | undefined;
 }
 
 export type EngineIoPoint = { readonly endS: number } & Record<
@@ -148,6 +173,7 @@ export interface EngineReport {
   readonly sizeBytes: number;
   readonly durability: 'local' | 'replicated';
   readonly oldestMs: number | undefined;
+  readonly holding: EngineHolding;
   readonly space:
     | { readonly liveBytes: number; readonly pinnedBytes: number; readonly storedBytes?: number }
     | undefined;
@@ -208,7 +234,11 @@ export interface VolumeEngine {
   connected(ids: readonly string[]): Promise<readonly string[]>;
   /** They are stored, so they include the clients that an outage has disconnected. */
   writers(id: string): Promise<readonly EngineWriter[]>;
-  /** Forgets the writers and the fenced clients that have no connection, and returns them. */
+  holding(id: string): Promise<EngineHolding>;
+  /** Gives the attachment the volume and new credentials, or fails with `volume-held`. */
+  take(request: EngineTake): Promise<number>;
+  giveBack(volume: string, attachment: string, generation?: number): Promise<void>;
+  /** Releases the holders and the fenced exports that have no connection. Returns the former. */
   releaseWriters(id: string): Promise<readonly EngineWriter[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   /** Disconnects the clients of an attachment, so that they see the volume's new size. */

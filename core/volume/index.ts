@@ -10,6 +10,7 @@ export type {
 } from './engine.ts';
 export { protocolFor } from './exports/export-rows.ts';
 export type { ExportConnection, VolumeExport } from './exports/export-views.ts';
+export { type HolderView, holdingView } from './exports/holders.ts';
 export type { ExportListeners } from './exports/listeners.ts';
 export { keptBytesOf } from './kept-data.ts';
 export { volumeMigrations } from './migrations/index.ts';

@@ -49,18 +49,6 @@ test('an attached volume is reverted only if its server is one of ours, and stop
   serversOf.mockResolvedValue([]);
 });
 
-test.each([
-  ['mount-a', 'mount-b'],
-  ['mount-a', 'kvm'],
-  ['kvm', 'mount-a'],
-])('the export %s excludes a writable %s', async (first, name) => {
-  const { add, credentials } = await newVolume();
-  for (const _ of [1, 2]) await add(201, { name: first });
-  expect((await add(409, { name })).text).toContain(`pileus volume detach`);
-  await add(201, { name, read_only: true });
-  expect(credentials()).toEqual([first, name]);
-});
-
 const idle = [{ attachment: 'kvm', address: '192.0.2.7', isConnected: false }];
 
 test('a volume with an idle writer is not reimaged', async () => {

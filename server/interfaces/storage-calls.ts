@@ -100,6 +100,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
       ...methodsOf(volumes, ['connected', 'report', 'writers', 'releaseWriters']),
+      ...methodsOf(volumes, ['holding', 'take', 'giveBack']),
       ...mirrorCalls(volumes),
       read: (id, part) => readVolume(volumes, id, part),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),

@@ -73,7 +73,7 @@ beforeAll(async () => {
   const { id } = await a.call('volume-create', { name: 'mounted', size: 2 ** 20 });
   backup = (await answerOf('POST', '/backups', { backup: { volume_id: id } })).backup.id;
   await untilAvailable('backup', backup);
-  await a.call('volume-export', { volume: 'mounted', id: 'mount-a' });
+  await a.call('volume-export', { volume: 'mounted', id: 'a', take: { host: 'web1' } });
 });
 
 const untilAvailable = (kind: string, id: string) =>
@@ -127,7 +127,6 @@ async function expectGuarded({ id: volume, snapshot, bare, group }: Guarded, wor
   const commands = [
     ['volume-revert', { snapshot }],
     ['volume-delete', { cascade: true }],
-    ['volume-export', { id: 'mount-b' }],
   ] as const;
   for (const [name, args] of commands)
     await expect(controller.call(name, { volume, ...args }), name).rejects.toThrow(
@@ -146,7 +145,6 @@ async function expectGuarded({ id: volume, snapshot, bare, group }: Guarded, wor
     ...actions.map((body): Parameters<Entrance> => ['POST', `${path}/action`, body]),
     ['DELETE', `${path}?cascade=true`],
     ['DELETE', `${path}?cascade=true&restorable=true`],
-    ['POST', `${path}/exports`, { export: { name: 'mount-b' } }],
     ['POST', '/attachments', { attachment: { volume_uuid: volume } }],
     ['POST', '/volume-transfers', { transfer: { volume_id: volume } }],
     ['POST', `/backups/${backup}/restore`, { restore: { volume_id: volume } }],
@@ -160,15 +158,18 @@ async function expectGuarded({ id: volume, snapshot, bare, group }: Guarded, wor
   await expectReserved();
 }
 
-/** The export `mount-a` has never had a client. */
+/** The export `a` has taken the volume, and has never had a client. */
 async function expectReserved() {
   const { id } = await controller.call('volume-show', { volume: 'mounted' });
-  await expect(controller.call('volume-export', { volume: id })).rejects.toThrow(
-    withMessage('second writer'),
+  await expect(controller.call('volume-export', { volume: id, id: 'b', take: {} })).rejects.toThrow(
+    withMessage('held by a on web1'),
   );
   for (const send of [cinder, dashboard]) {
-    const refusal = await send('POST', `/volumes/${id}/exports`, { export: { name: 'mount-b' } });
-    expect(await refusal.text()).toContain('second writer');
+    const refusal = await send('POST', `/volumes/${id}/exports/b/take`, { take: {} });
+    expect([refusal.status, await refusal.text()]).toEqual([
+      409,
+      expect.stringContaining('held by a on web1'),
+    ]);
   }
 }
 
@@ -179,11 +180,30 @@ const firstByte = async ({ nbd }: Written) =>
 
 test('a connected writer guards its volume, until it closes it', async () => {
   idle = await guardedVolumes('idle');
-  await expectGuarded(idle, 'Stop that client');
+  await expectGuarded(idle, 'Stop or unmount it there');
   const closed = await writtenVolume('closed');
   await closed.client.close();
   await revert(closed);
   expect(await firstByte(closed)).toBe(0);
+});
+
+test('a host takes a volume through the API, is shown, and gives it back', async () => {
+  const { id } = await a.call('volume-create', { name: 'taken', size: 2 ** 20 });
+  const take = async (name: string, how: object) => {
+    await cinder('POST', `/volumes/${id}/exports`, { export: { name } });
+    return await answerOf('POST', `/volumes/${id}/exports/${name}/take`, { take: how });
+  };
+  const first = await take('one', { host: 'kvm1' });
+  const client = await writer(first.export.connection.uri);
+  expect(await a.pileus('volume', 'show', id)).toMatch(/held +by one on kvm1, connected, since 2/);
+  const { generation, export: second } = await take('two', { force: true });
+  await expect(client.write(0, block)).rejects.toThrow();
+  await expect(NbdClient.connect(first.export.connection.uri)).rejects.toThrow();
+  await (await writer(second.connection.uri)).close();
+  const holders = async () => (await answerOf('GET', `/volumes/${id}/holders`)).holders;
+  expect(await holders()).toMatchObject([{ attachment: 'two', kind: 'taken', generation }]);
+  await cinder('POST', `/volumes/${id}/exports/two/release`, { release: { generation } });
+  expect(await holders()).toEqual([]);
 });
 
 test('after a restart it still does, and the printed remedy frees the volume', async () => {
@@ -192,8 +212,8 @@ test('after a restart it still does, and the printed remedy frees the volume', a
   expect(await firstByte(idle)).toBe(7);
   await expectGuarded(idle, 'may only be idle');
   const message = await revert(idle).then(String, String);
-  const [, remedy = ''] = message.split('run: pileus ');
-  expect(await a.pileus(...remedy.split(' '))).toContain('Released the client of operator');
+  const [, remedy = ''] = message.split('with: pileus ');
+  expect(await a.pileus(...remedy.split(' '))).toContain('Released operator');
   await revert(idle);
   expect(await firstByte(idle)).toBe(0);
 });

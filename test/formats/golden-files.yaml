@@ -128,6 +128,9 @@ positions:
 former-hashes:
   test: quorum/former-hashes.test.ts
   1: quorum/golden/former-hashes-1.bin
+volume-holders:
+  test: block-gateway/golden/volume-attachment.test.ts
+  1: block-gateway/golden/volume-holders-1.bin
 volume-writers:
   test: block-gateway/golden/volume-attachment.test.ts
   1: block-gateway/golden/volume-writers-1.bin

@@ -348,11 +348,6 @@ export const bugs: readonly Bug[] = [
         from: 'one.isSuperseded = true;',
         to: '',
       },
-      {
-        file: 'block-gateway/volumes/holder/sole-writer.ts',
-        from: 'other.isFenced ||= other.hasWritten;',
-        to: 'void other;',
-      },
     ],
   },
   {

@@ -5,6 +5,7 @@ import type { VolumeHead } from '../../engine/head/head.ts';
 import { scheduleExpiry } from '../../engine/points/expiry-rows.ts';
 import type { Volume } from '../../engine/volume.ts';
 import { importAttachment } from '../attachments.ts';
+import { invalidateHolding } from '../holder/holdings.ts';
 import { checkSnapshot, sectorAlignedSize } from '../new-volume.ts';
 import { BackupReader, type ReaderParts } from './backup-reader.ts';
 import type { Reading } from './backup-types.ts';
@@ -43,7 +44,11 @@ export async function restoreOriginal(
     await volume.pin({ id, name, state: 'live', ...(expiresUs !== undefined && { expiresUs }) });
     if (expiresUs !== undefined) await scheduleExpiry(tables, volume.head.id, expiresUs);
   }
-  for (const row of manifest.attachments) await importAttachment(tables, volume.head.id, row);
+  const { id } = volume.head;
+  const rows = [];
+  for (const row of manifest.attachments) rows.push(await importAttachment(tables, id, row));
+  const writable = rows.filter(({ mode }) => mode === 'rw');
+  await invalidateHolding({ tables }, id, writable);
 }
 
 /** They apply once the volume is whole, so that its history has no half-restored state. */

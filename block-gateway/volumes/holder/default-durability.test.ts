@@ -65,7 +65,7 @@ test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough
   [{ local: false, remote: true }, 'local', 'auto', true],
   [{ local: false, remote: true, host: 'far' }, 'local', 'auto', true],
   [{ local: false }, 'replicated', 'auto', true],
-  [{ local: false }, 'local', 'auto', false],
+  [{ local: false }, 'local', 'auto', true],
   [{ local: false, host: 'here' }, 'replicated', 'auto', false],
   [{ local: true }, 'replicated', 'auto', false],
   [{ local: true }, 'local', 'always', true],
@@ -83,12 +83,3 @@ test.each<[NbdOrigin, 'local' | 'replicated', BlockGatewaySettings['writeThrough
     expect(disk.isWriteThrough?.()).toBe(expected);
   },
 );
-
-test('a local TCP client, which may be a tunnel, gets write-through with three disks', async () => {
-  const { cloud, volumes, id } = await start({});
-  cloud.disks = 3;
-  const { exportName } = await volumes.attach({ volume: id });
-  const options = { client: { local: false, tls: false }, contexts: [], cut: () => {} };
-  const disk = await volumeExports(volumes, { isAt: async () => true }).attach(exportName, options);
-  expect(disk.isWriteThrough?.()).toBe(true);
-});

@@ -14,8 +14,8 @@ import { checkNotOpenElsewhere } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { Points } from '../points.ts';
 import type { ChangeVolume, DeleteVolume } from '../service.ts';
+import type { Seats } from './seats.ts';
 import type { Traffic, TrafficQuery, VolumeTraffic } from './traffic.ts';
-import type { WriterRecords } from './writer-records.ts';
 
 /** Selects connections to close: all, an attachment's, or those without one of its nonces. */
 export interface ConnectionFilter {
@@ -56,7 +56,7 @@ interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect' | 'conne
   readonly heads: ContentHeads;
   readonly points: Points;
   readonly traffic: Traffic;
-  readonly writerRecords: WriterRecords;
+  readonly seats: Seats;
 }
 
 export function holderCalls(parts: HolderParts): HolderCalls {
@@ -99,7 +99,7 @@ export function holderCalls(parts: HolderParts): HolderCalls {
       const wanted = new Set(volumes);
       const found = traffic.of(volumes, query);
       // A client that is not in this answer has its final record.
-      await parts.writerRecords.settled(volumes);
+      await parts.seats.settled(volumes);
       const open = held
         .volumes()
         .filter(({ head, failed }) => failed === undefined && wanted.has(volumeIdOf(head)))

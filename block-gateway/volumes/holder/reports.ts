@@ -20,9 +20,12 @@ import { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { spaceOf } from '../../engine/volume-stats.ts';
 import { type IoSpan, ioSpans, stepStartOf } from '../../nbd/io-meter.ts';
 import { findCurrentHead, volumeIdOf } from '../contents/content-row.ts';
-import type { DeletedParent } from '../service.ts';
+import type { DeletedParent, VolumeHolding } from '../service.ts';
 import { deletedParentOf } from '../views.ts';
 import type { GatewayActivity } from './holder-calls.ts';
+import { type Holding, unheld } from './holding.ts';
+import { readHolding } from './holding-row.ts';
+import { withConnections } from './holdings.ts';
 import { type IoPoint, ioSeriesOf } from './io-series.ts';
 import type { Router } from './router.ts';
 import type { TrafficQuery, VolumeConnection } from './traffic.ts';
@@ -37,6 +40,7 @@ export interface VolumeReport {
   readonly space: Omit<VolumeSpace, 'epoch'> | undefined;
   readonly deletedParents: readonly DeletedParent[];
   readonly connections: readonly VolumeConnection[];
+  readonly holding: VolumeHolding;
   /** Empty if no span was requested, or the volume had no request in it. */
   readonly io: readonly IoPoint[];
 }
@@ -91,12 +95,14 @@ export function volumeReports(context: EngineContext, router: () => Router): Rep
     const query = span && { span, untilS };
     const heads: VolumeHead[] = [];
     const parents = new Map<string, readonly VolumeHead[]>();
+    const holdings = new Map<string, Holding>();
     const [answers] = await Promise.all([
       router().atEveryGateway((gateway) => gateway.activity(ids, query), gatewayLimitMs),
       attempt(ids, { lanes: inFlightMax.heads, untilMs }, async (id) => {
         const head = await findCurrentHead(tables, id);
         if (head?.state !== 'ready') return;
         parents.set(head.id, await deletedParentsOf(tables, head));
+        holdings.set(head.id, await readHolding(tables, id));
         heads.push(head);
       }),
     ]);
@@ -109,6 +115,7 @@ export function volumeReports(context: EngineContext, router: () => Router): Rep
     const activity = combine(answers, query);
     const volumes = heads.map((head): VolumeReport => {
       const isClosed = head.gateway === '';
+      const traffic = activity.trafficOf(volumeIdOf(head));
       return {
         id: volumeIdOf(head),
         sizeBytes: head.sizeBytes,
@@ -116,7 +123,8 @@ export function volumeReports(context: EngineContext, router: () => Router): Rep
         oldestMs: oldestInstantMs(head, clock.earliestUs() / 1000),
         space: spaceAtRest(head) ?? activity.spaceOf(head),
         deletedParents: (parents.get(head.id) ?? []).map(deletedParentOf),
-        ...activity.trafficOf(volumeIdOf(head)),
+        holding: withConnections(holdings.get(head.id) ?? unheld, traffic.connections),
+        ...traffic,
       };
     });
     const { stepS } = ioSpans[span ?? 'minutes'];

@@ -4,12 +4,14 @@ import type { VolumeHead } from '../../engine/head/head.ts';
 import { changeThisHead } from '../../engine/head/head-row.ts';
 import { LocalBarrier } from '../../engine/points/group-barrier.ts';
 import { PausingBarrier } from '../../engine/points/pausing-barrier.ts';
+import type { NbdClient } from '../../nbd/exports.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
 import { currentContent } from '../contents/content-row.ts';
 import { waitForHolderClose } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { HolderCalls } from './holder-calls.ts';
-import type { NbdWriter, Router } from './router.ts';
+import type { Router } from './router.ts';
+import type { Seats } from './seats.ts';
 import type { Traffic } from './traffic.ts';
 
 export interface RouterParts {
@@ -17,6 +19,7 @@ export interface RouterParts {
   readonly held: OpenVolumes;
   readonly heads: ContentHeads;
   readonly traffic: Traffic;
+  readonly seats: Seats;
   readonly local: HolderCalls;
 }
 
@@ -29,7 +32,7 @@ export function soleRouter(
     writers: {
       isMember: false,
       admit: async () => {},
-      outlivesGateway: mayBeRemote,
+      outlivesGateway: ({ client }) => mayBeRemote(client),
       mayResend: () => false,
       readsNeedLease: () => false,
       mayReadNow: () => true,
@@ -56,8 +59,6 @@ export function soleRouter(
   };
 }
 
-/** Local TCP may be a tunnel. A `replicated` volume, meant to outlive the machine, assumes so. */
-function mayBeRemote({ client, volume }: NbdWriter): boolean {
-  const isTcp = !client.local && client.host === undefined;
-  return client.remote === true || (isTcp && volume.isReplicated);
-}
+/** Even on the loopback address, TCP may be a tunnel. */
+export const mayBeRemote = ({ remote, local, host }: NbdClient): boolean =>
+  remote === true || (!local && host === undefined);

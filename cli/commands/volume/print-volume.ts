@@ -36,6 +36,14 @@ export function printVolume(volume: VolumeSummary, json: boolean | undefined): v
     lines.push(`auto  ${keep}; ${next}${failure === null ? '' : `: ${failure}`}`);
   }
   if (volume.holder !== undefined) lines.push(`open  on ${volume.holder}`);
+  for (const holder of volume.holders ?? [])
+    lines.push(
+      `held  by ${describeHolder(holder)}${holder.since === null ? '' : `, since ${holder.since}`}`,
+    );
+  if (volume.fenced !== undefined)
+    lines.push(
+      `fence ${volume.fenced.map(nameOf).join(', ')} may not write. Stop the client, then run: ${runnable(`pileus volume release ${volume.id}`)}`,
+    );
   if (volume.nbd !== undefined) lines.push(`nbd   ${volume.nbd}`);
   if (volume.nbd_unix !== undefined && volume.nbd_unix !== volume.nbd)
     lines.push(`      ${volume.nbd_unix}`);
@@ -55,15 +63,32 @@ export function printReverted(volume: RevertedVolume, json: boolean | undefined)
 }
 
 export function printVolumes(volumes: readonly VolumeSummary[]): void {
-  const rows = volumes.map(({ id, size, name, project, state, used }) => [
+  const rows = volumes.map(({ id, size, name, project, state, used, holders = [] }) => [
     name || '-',
     project,
     renderBytes(size),
     used === undefined ? '-' : renderBytes(used),
     state,
+    holders.map(describeHolder).join('; ') || '-',
     id,
   ]);
-  print(renderTable(['name', 'project', 'size', 'used', 'state', 'id'], rows));
+  print(renderTable(['name', 'project', 'size', 'used', 'state', 'held by', 'id'], rows));
+}
+
+type Holder = NonNullable<VolumeSummary['holders']>[number];
+
+export const nameOf = (attachment: string): string => attachment || 'the local socket';
+
+export function stateOf(attachment: string, { holders = [], fenced = [] }: VolumeSummary): string {
+  const holder = holders.find((one) => one.attachment === attachment);
+  if (holder !== undefined) return `held by ${describeHolder(holder)}`;
+  return fenced.includes(attachment) ? 'fenced' : '-';
+}
+
+function describeHolder({ attachment, kind, host, connected }: Holder): string {
+  const who = kind === 'server' ? 'a server' : nameOf(attachment);
+  const where = host === '' || host === attachment ? '' : ` on ${host}`;
+  return `${who}${where}, ${connected ? 'connected' : 'not connected'}`;
 }
 
 export function printDeleted(volume: DeletedVolumeSummary, needsProject: boolean): void {

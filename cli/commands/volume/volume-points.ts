@@ -2,7 +2,11 @@
 
 import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
-import type { AttachmentSummary, SnapshotSummary } from '#core/control/calls/call-results';
+import type {
+  AttachmentSummary,
+  SnapshotSummary,
+  VolumeSummary,
+} from '#core/control/calls/call-results';
 import {
   cloudCommand,
   type DataOptions,
@@ -15,10 +19,11 @@ import {
   secondsArgument,
   sizeArgument,
 } from '../options.ts';
+import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
 import { cloneCommand } from './clone-volume.ts';
 import { exportCommand } from './export-volume.ts';
-import { printReverted, printVolume } from './print-volume.ts';
+import { nameOf, printReverted, printVolume, stateOf } from './print-volume.ts';
 import { snapshotCommand, takenAt } from './snapshot-volumes.ts';
 import { volumeBackupCommands } from './volume-backups.ts';
 import { volumeCall } from './volume-call.ts';
@@ -219,7 +224,7 @@ function attachmentsCommand(): Command {
     async (volume: string, { data, json }: OutputOptions) => {
       const list = await volumeCall({ data }, 'volume-attachments', { volume });
       if (json === true) print(list);
-      else printAttachments(list);
+      else printAttachments(list, await volumeCall({ data }, 'volume-show', { volume }));
     },
   );
 }
@@ -230,12 +235,13 @@ function printAttachment({ id, mode, exportName, pskIdentity, pskKey }: Attachme
   if (pskIdentity !== undefined) print(`psk     ${pskIdentity}:${pskKey}`);
 }
 
-function printAttachments(attachments: readonly AttachmentSummary[]): void {
+function printAttachments(attachments: readonly AttachmentSummary[], volume: VolumeSummary): void {
   const rows = attachments.map(({ id, mode, snapshot }) => [
     id,
     snapshot === undefined ? mode : `${mode}, snapshot ${snapshot}`,
+    stateOf(id, volume),
   ]);
-  print(renderTable(['attachment', 'mode'], rows));
+  print(renderTable(['attachment', 'mode', 'state'], rows));
 }
 
 function detachCommand(): Command {
@@ -256,14 +262,16 @@ function detachCommand(): Command {
 function releaseCommand(): Command {
   return commandOnVolume(
     'release',
-    'declare that the clients without a connection have stopped, as after a crash; their exports stay',
+    'give a volume back from the holders that have no connection, and let fenced exports write again',
   ).action(async (volume: string, { data, json }: OutputOptions) => {
     const released = await volumeCall({ data }, 'volume-release', { volume });
     if (json === true) return print(released);
-    if (released.length === 0) print('The volume has no writer without a connection.');
     for (const { attachment, address } of released)
-      print(
-        `Released the client of ${attachment || 'the local socket'}${address && ` at ${address}`}.`,
-      );
+      print(printableLine(`Released ${nameOf(attachment)}${address && ` on ${address}`}.`));
+    const { holders = [], fenced = [] } = await volumeCall({ data }, 'volume-show', { volume });
+    const remaining = [...holders.map(({ attachment }) => attachment), ...fenced].map(nameOf);
+    if (remaining.length === 0) print('The volume is free.');
+    else
+      print(`Still connected, and not released: ${remaining.join(', ')}. Stop the client first.`);
   });
 }

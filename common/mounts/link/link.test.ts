@@ -17,12 +17,9 @@ const sizeBytes = 4096;
 /** It records each write, and answers it with the next of `errors`. `null` is no answer. */
 async function startGateway(...errors: (number | null)[]) {
   const sockets: Socket[] = [];
-  const disk = Buffer.alloc(sizeBytes);
-  const gateway = { address: '', writes: [] as string[], mode: 'serving', sockets, disk };
-  const submit = ({ header, data, answer }: LinkRequest) => {
-    const range = gateway.disk.subarray(header.readUInt32BE(20));
-    if (data === undefined) return answer(0, range.subarray(0, header.readUInt32BE(24)));
-    data.copy(range);
+  const gateway = { address: '', writes: [] as string[], mode: 'serving', sockets, flushError: 0 };
+  const submit = ({ data, answer }: LinkRequest) => {
+    if (data === undefined) return answer(gateway.flushError);
     gateway.writes.push(String(data));
     const [error = 0] = errors.splice(0, 1);
     if (error !== null) answer(error);
@@ -47,8 +44,7 @@ async function startGateway(...errors: (number | null)[]) {
 }
 
 /** Pauses pass at once. Deadlines expire only when the test says so. */
-async function startLink(...gateways: { address: string; disk: Buffer }[]) {
-  for (const gateway of gateways) gateway.disk = gateways[0]?.disk ?? gateway.disk;
+async function startLink(...gateways: { address: string }[]) {
   const timers = new Set<() => void>();
   const clock: Clock = {
     ...systemClock,
@@ -59,7 +55,7 @@ async function startLink(...gateways: { address: string; disk: Buffer }[]) {
     },
   };
   const addresses = gateways.map(({ address }) => address);
-  const source = () => ({ uri: `nbd://${addresses.at(-1)}/volume.mount-a.secret`, addresses });
+  const source = () => ({ uri: `nbd://${addresses.at(-1)}/volume.a.secret`, addresses });
   const link = new Link({ net, clock, source, onStatus: () => {} });
   expect(await link.open()).toBe(true);
   const running = link.run();
@@ -82,14 +78,14 @@ async function startLink(...gateways: { address: string; disk: Buffer }[]) {
 }
 
 test('a write waits while the cloud is full, and other errors reach the client', async () => {
-  const { noSpace, notPermitted } = errorNumber;
-  const gateway = await startGateway(noSpace, 0, noSpace, notPermitted);
+  const { noSpace, io } = errorNumber;
+  const gateway = await startGateway(noSpace, 0, noSpace, io);
   const { link, write, expire } = await startLink(gateway);
   const written = write('a');
   await until(() => expect(link.status.condition).toBe('full'));
   expire();
   expect([await written, link.status.condition]).toEqual([0, 'connected']);
-  expect([await write('b', sizeBytes), await write('c')]).toEqual([noSpace, notPermitted]);
+  expect([await write('b', sizeBytes), await write('c')]).toEqual([noSpace, io]);
   expect(gateway.writes).toEqual(['a', 'a', 'b', 'c']);
 });
 
@@ -127,43 +123,23 @@ test('an export is revoked only when no gateway opens it, and then for good', as
   expect(await write('c')).toBe(errorNumber.io);
 });
 
-test('a volume that has lost an acknowledged write gets no further request', async () => {
+test('a refused write ends the link, so that it cannot displace the other writer', async () => {
+  const gateway = await startGateway(errorNumber.notPermitted);
+  const { link, write } = await startLink(gateway);
+  expect([await write('a'), await write('b')]).toEqual([errorNumber.io, errorNumber.io]);
+  expect([link.status.condition, gateway.writes]).toEqual(['outdated', ['a']]);
+});
+
+test('a fenced export gets no further request', async () => {
   const gateway = await startGateway();
   const { link, write } = await startLink(gateway);
   await write('a');
   link.reconnect();
   expect(await write('b', 1)).toBe(0);
-  gateway.disk.fill(0, 1);
+  gateway.flushError = errorNumber.notPermitted;
   link.reconnect();
   expect([await write('c', 2), link.status.condition]).toEqual([errorNumber.io, 'outdated']);
   expect([await write('d', 3), gateway.writes]).toEqual([errorNumber.io, ['a', 'b']]);
-});
-
-test('a write that waits for a connection does not hide the loss of the one it replaces', async () => {
-  const gateway = await startGateway();
-  const { link, write } = await startLink(gateway);
-  await write('a');
-  gateway.disk.fill(0);
-  const connections = gateway.sockets.length;
-  gateway.mode = 'silent';
-  link.reconnect();
-  await until(() => expect(gateway.sockets).toHaveLength(connections + 1));
-  const waiting = write('b');
-  gateway.mode = 'serving';
-  gateway.sockets.at(-1)?.destroy();
-  expect([await waiting, gateway.writes]).toEqual([errorNumber.io, ['a']]);
-});
-
-test('a write that another may have replaced does not count as lost', async () => {
-  const gateway = await startGateway(0, 0, 0, null);
-  const { link, write } = await startLink(gateway);
-  await Promise.all([write('a'), write('b')]);
-  gateway.disk.write('a');
-  await write('c', 1);
-  const waiting = write('d', 1);
-  await until(() => expect(gateway.writes).toContain('d'));
-  link.reconnect();
-  expect(await waiting).toBe(0);
 });
 
 test("an export's gateways are read from its text and its JSON", () => {

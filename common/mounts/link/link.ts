@@ -6,21 +6,20 @@
  *   3. A silent connection is abandoned if its gateway no longer greets, or after a long time.
  *   4. If gateways deny the export and none opens it, several times in a row, it is revoked. All
  *      requests fail from then on, because another host may have written the volume since.
- *   5. They also fail if the volume has lost writes that were acknowledged (`last-writes.ts`).
+ *   5. They also fail once a write or flush is forbidden, since the host's caches no longer match the volume.
  */
 import type { Clock } from '../../clock.ts';
 import { isFailure } from '../../failure.ts';
-import { command, errorNumber, simpleReplyMagic } from '../../nbd/protocol.ts';
+import { command, errorNumber, requestMagic, simpleReplyMagic } from '../../nbd/protocol.ts';
 import { type Net, renderAddress } from '../../net.ts';
-import { type ExportAddress, gatewaysOf, isExclusive } from '../export-address.ts';
+import { type ExportAddress, gatewaysOf } from '../export-address.ts';
 import {
   disconnect,
   type GatewayConnection,
   isAnswering,
   openExport,
 } from './gateway-connection.ts';
-import { LastWrites, type NbdRequest } from './last-writes.ts';
-import { broken } from './peer.ts';
+import { broken, words } from './peer.ts';
 
 export interface LinkStatus {
   readonly condition: 'connected' | 'full' | 'unreachable' | 'revoked' | 'outdated';
@@ -43,7 +42,9 @@ export interface LinkParts {
 }
 
 /** The link replaces the cookie in its header. */
-export interface LinkRequest extends NbdRequest {
+export interface LinkRequest {
+  readonly header: Buffer;
+  readonly data: Buffer | undefined;
   answer(error: number, data?: Buffer): void;
 }
 
@@ -58,6 +59,7 @@ const returnMs = 50;
 const silenceMs = 5_000;
 const silenceMsMax = 120_000;
 const denialsMax = 3;
+const readOnlyFlag = 2;
 
 export class Link {
   /** The export's transmission flags. */
@@ -67,7 +69,6 @@ export class Link {
   /** By cookie. The sender limits their number. */
   private readonly unanswered = new Map<bigint, LinkRequest>();
   private readonly refused = new Set<LinkRequest>();
-  private readonly lastWrites = new LastWrites();
   private lastCookie = 0n;
   private connection: GatewayConnection | undefined;
   private gateway = '';
@@ -83,7 +84,9 @@ export class Link {
 
   /** Tries each gateway once. If that fails, `status` says why. */
   async open(): Promise<boolean> {
-    if ((await this.connect(firstGreetingMs)) === 'denied') this.report({ condition: 'revoked' });
+    const outcome = await this.connect(firstGreetingMs);
+    if (outcome === 'denied') this.report({ condition: 'revoked' });
+    if (outcome === 'outdated') this.report({ condition: 'outdated' });
     return this.connection !== undefined;
   }
 
@@ -91,6 +94,7 @@ export class Link {
   async run(): Promise<void> {
     for (let denials = 0; !hasFailed(this.status);) {
       if (this.connection !== undefined) await this.serve(this.connection);
+      if (hasFailed(this.status)) break;
       await this.parts.clock.sleep(this.status.condition === 'unreachable' ? pauseMs : returnMs);
       if (this.isClosed) return;
       const outcome = await this.connect(greetingMs);
@@ -107,7 +111,6 @@ export class Link {
       request.answer(errorNumber.io);
       return;
     }
-    this.lastWrites.noteSubmitted(request, this.unanswered.values());
     request.header.writeBigUInt64BE(++this.lastCookie, 8);
     this.unanswered.set(this.lastCookie, request);
     this.send(request);
@@ -124,9 +127,7 @@ export class Link {
   }
 
   private send(request: LinkRequest): void {
-    if (this.connection === undefined) return;
-    this.lastWrites.noteSent(request);
-    this.connection.peer.send(request.header, request.data);
+    this.connection?.peer.send(request.header, request.data);
   }
 
   private async connect(greetingMs: number): Promise<Outcome> {
@@ -139,8 +140,7 @@ export class Link {
     for (const gateway of gateways)
       try {
         const connection = await openExport(source, { net, clock, gateway, greetingMs });
-        // Another host of a multiattach volume may overwrite anything.
-        if (isExclusive(source) && !(await this.isCurrent(connection))) return 'outdated';
+        if (!(await this.isCurrent(connection))) return 'outdated';
         this.adopt(gateway, connection);
         return 'connected';
       } catch (error) {
@@ -152,12 +152,16 @@ export class Link {
     return isDenied ? 'denied' : 'unreachable';
   }
 
-  /** Closes the connection unless the answer is yes. */
-  private async isCurrent({ peer, sizeBytes }: GatewayConnection): Promise<boolean> {
+  /** A gateway refuses the flush of a fenced export. Closes the connection unless it is current. */
+  private async isCurrent({ peer, flags }: GatewayConnection): Promise<boolean> {
+    if ((flags & readOnlyFlag) !== 0) return true;
     const deadline = this.parts.clock.after(silenceMsMax, () => peer.cut('it does not answer'));
     let isCurrent = false;
     try {
-      isCurrent = sizeBytes >= this.status.sizeBytes && (await this.lastWrites.areStored(peer));
+      peer.send(words(requestMagic, command.flush, 0, 0, 0, 0, 0));
+      const reply = await peer.take(16);
+      if (reply.readUInt32BE(0) !== simpleReplyMagic) throw broken('its reply is malformed');
+      isCurrent = reply.readUInt32BE(4) !== errorNumber.notPermitted;
       return isCurrent;
     } finally {
       deadline.cancel();
@@ -199,6 +203,10 @@ export class Link {
     if (reply.readUInt32BE(0) !== simpleReplyMagic || request === undefined)
       throw broken('its reply is malformed');
     if (error === errorNumber.shutdown) throw broken('it is stopping');
+    if (error === errorNumber.notPermitted && (this.flags & readOnlyFlag) === 0) {
+      this.report({ condition: 'outdated' });
+      throw broken('another client writes the volume');
+    }
     const { header } = request;
     const length = header.readUInt32BE(24);
     // A write beyond the end gets the same error as one to a full cloud.
@@ -211,7 +219,6 @@ export class Link {
     const hasData = error === 0 && header.readUInt16BE(6) === command.read;
     const data = hasData ? await peer.take(length) : undefined;
     this.unanswered.delete(cookie);
-    if (error === 0) this.lastWrites.noteDone(request);
     if (this.refused.delete(request) && this.refused.size === 0)
       this.report({ condition: 'connected' });
     request.answer(error, data);

@@ -5,6 +5,7 @@ import type { Freed } from '#block-gateway/backups';
 import type { SuspectDocument } from '#common';
 import type {
   ExportConnection,
+  HolderView,
   OperatorAttachment,
   OperatorSnapshot,
   ScheduleView,
@@ -38,6 +39,10 @@ export interface VolumeSummary {
   readonly durability?: 'local' | 'replicated';
   /** The cluster member that has it open. */
   readonly holder?: string;
+  /** The clients that may write it. Absent if there is none. */
+  readonly holders?: readonly HolderView[];
+  /** The plain exports that may not write until `volume release`. Absent if there is none. */
+  readonly fenced?: readonly string[];
   /** The project's name, or its ID if the project was deleted. */
   readonly project: string;
   readonly project_id: string;

@@ -359,6 +359,12 @@ export const callTable = {
     iscsi: flag,
     tls: flag,
     snapshot: optional(name),
+    take: optional(
+      Type.Object({
+        host: optional(name),
+        force: optional(Type.Union([Type.Boolean(), Type.Literal('idle')])),
+      }),
+    ),
   }).returns<answers.VolumeExportInfo>(),
   'volume-clear-export-list': takes({}).returns<readonly answers.ClearExport[]>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),

@@ -10,7 +10,7 @@ import { beginRowOperation, type Requester } from '../status/operations.ts';
 import type { VolumeRow } from '../tables.ts';
 import { type VolumeDetails, volumeDetailsOf } from '../volume-details.ts';
 import { refuseOtherSnapshots } from '../workflows/delete-volume.ts';
-import { isMount, refuseClients, refuseHolders } from '../writers.ts';
+import { refuseClients } from '../writers.ts';
 import { refuseWhileCloning } from './readiness.ts';
 
 export interface DeleteOptions {
@@ -82,9 +82,6 @@ async function refuseDeletion(
   await refuseFrozen(core, transaction);
   refuseMirror(row);
   const details = await volumeDetailsOf(transaction, row);
-  // A mount is ended on its host, and not by a detach.
-  if (!how.force && details.attachments.some(isMount))
-    await refuseHolders(core, row.id, { transaction, change: 'deleted' });
   refuseUnlessDeletable(details, how);
   await refuseWhileCloning(transaction, 'source_volid', row.id);
   const own = { volume_id: row.id };

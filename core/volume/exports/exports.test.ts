@@ -184,17 +184,6 @@ test("a connector's iSCSI target counts against the project's limit while it exi
   await second.add({ protocol: 'iscsi', read_only: true });
 });
 
-test('deleting a mount fences its host, and deleting another export does not', async () => {
-  const { path, add } = await newVolume();
-  const detach = vi.spyOn(cloud.engine, 'detach');
-  onTestFinished(() => detach.mockRestore());
-  for (const name of ['kvm1', 'mount-web1']) {
-    await add({ name });
-    await ask(204, 'member', 'DELETE', `${path}/exports/${name}`);
-  }
-  expect(detach.mock.calls.map(([, , options]) => options)).toEqual([{}, { force: true }]);
-});
-
 test('an export whose deletion has failed is refused with the remedy', async () => {
   const { path, add } = await newVolume();
   await add({ name: 'mount-web1' });

@@ -17,7 +17,6 @@ import { notFound, volumeFailure } from '../failures.ts';
 import { findRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { VolumeRow } from '../tables.ts';
-import { isMount, refuseSecondWriter, refuseWriters } from '../writers.ts';
 import {
   type ExportRow,
   type ExportSpec,
@@ -69,7 +68,6 @@ export async function reserveExport(
     connected: 0,
     export_creator: spec.creator,
   };
-  refuseSecondWriter(row, rows);
   await insertRows(transaction, 'volume_attachment', row);
   return row;
 }
@@ -82,9 +80,6 @@ export const nameTaken = (volumeId: string, name: string) =>
 /** Steps 2 and 3. Idempotent. A new export that fails is deleted. */
 export async function completeExport(core: VolumeCore, row: ExportRow): Promise<ExportRow> {
   try {
-    // Clients of the volume's own address and of the local socket have no row.
-    if (isMount(row))
-      await refuseWriters(core, row.volume_id, { change: 'mounted', own: row.export_name });
     await issueCredentials(core, row);
   } catch (error) {
     if (row.stage === 'attaching') await disconnect(core, row);

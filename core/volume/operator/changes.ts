@@ -12,6 +12,7 @@ import { refuseChanging } from '../changes/readiness.ts';
 import { requestRevert } from '../changes/revert.ts';
 import { beginSnapshotDelete, refuseWhileExported, takeSnapshots } from '../changes/snapshots.ts';
 import type { VolumeCore } from '../core.ts';
+import type { EngineTake } from '../engine.ts';
 import {
   type ExportRow,
   type ExportSpec,
@@ -21,12 +22,13 @@ import {
 } from '../exports/export-rows.ts';
 import { type ExportConnection, exportConnection } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
+import { takeVolume } from '../exports/holders.ts';
 import { newProtocol } from '../exports/listeners.ts';
 import { refuseDisabled } from '../resources/services.ts';
 import { findRow, touchRow } from '../rows.ts';
 import { listUndoPoints, type RevertTarget, revertWithUndo, undoPrefixOf } from '../undo-points.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
-import { isMount, refuseClients, refuseHolders, refuseWriters } from '../writers.ts';
+import { refuseClients } from '../writers.ts';
 import { isRecorded, type Operator, operatorUser } from './parts.ts';
 import { newRequester, run, untilEnded } from './run.ts';
 
@@ -117,22 +119,27 @@ export const renameVolume = (core: VolumeCore, id: string, name: string): Promis
 export async function exportVolume(
   core: VolumeCore,
   volumeId: string,
-  spec: ExportSpec,
+  {
+    take,
+    ...spec
+  }: ExportSpec & { readonly take?: Pick<EngineTake, 'host' | 'force'> | undefined },
 ): Promise<{ readonly name: string; readonly connection: ExportConnection }> {
   const { mode, snapshot, name = core.newId() } = spec;
+  const connect = async (row: Parameters<typeof exportConnection>[1]) => {
+    const show = () => exportConnection(core, row);
+    if (take === undefined) return await show();
+    const request = { ...take, volume: volumeId, attachment: row.export_name };
+    return (await takeVolume(core, request, show)).shown;
+  };
   if (name === ownAddress.id && (mode === 'ro' || spec.protocol === 'iscsi'))
     throw nameTaken(volumeId, name);
   if (!(await isRecorded(core, volumeId))) {
     const protocol = newProtocol(core.nbd.listeners, spec.protocol);
-    if (isMount({ export_name: name, mode })) {
-      await refuseHolders(core, volumeId, { change: 'mounted' });
-      await refuseWriters(core, volumeId, { change: 'mounted', own: name });
-    }
     const request = { id: name, volume: volumeId, mode, note: noteOf(protocol) };
     const stored = await core.engine.attach({ ...request, ...(snapshot && { snapshot }) });
     if (stored.mode !== mode || stored.snapshot !== snapshot) throw nameTaken(volumeId, name);
     const own = { id: name, volume_id: volumeId, export_name: name, export_protocol: protocol };
-    return { name, connection: await exportConnection(core, { ...own, mode }) };
+    return { name, connection: await connect({ ...own, mode }) };
   }
   const reserved = await core.change(async (transaction): Promise<ExportRow> => {
     const volume = await requireVolumeRow({ db: transaction }, volumeId);
@@ -145,7 +152,7 @@ export async function exportVolume(
   });
   const row = await completeExport(core, reserved);
   const protocol = spec.protocol ?? (row.export_protocol === 'nbd-tls' ? 'nbd-tls' : 'nbd');
-  const connection = await exportConnection(core, { ...row, export_protocol: protocol });
+  const connection = await connect({ ...row, export_protocol: protocol });
   return { name: row.export_name, connection };
 }
 

@@ -15,6 +15,7 @@ import {
 } from '../exports/export-rows.ts';
 import { exportDetail, exportView } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
+import { holdingView, takeVolume } from '../exports/holders.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import { isUuid, uuid } from '../fields.ts';
 import { refuseTooManyTargets } from '../iscsi/target-quota.ts';
@@ -33,6 +34,18 @@ const createBody = closedObject({
     read_only: Type.Optional(Type.Boolean()),
     snapshot_id: Type.Optional(uuid),
   }),
+});
+
+const takeBody = closedObject({
+  take: closedObject({
+    host: Type.Optional(Type.String({ maxLength: 255 })),
+    force: Type.Optional(Type.Union([Type.Boolean(), Type.Literal('idle')])),
+    beside: Type.Optional(Type.Boolean()),
+  }),
+});
+
+const releaseBody = closedObject({
+  release: closedObject({ generation: Type.Optional(Type.Integer({ minimum: 0 })) }),
 });
 
 export function exportRoutes(core: VolumeCore): Route<VolumeCaller>[] {
@@ -86,6 +99,40 @@ export function exportRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         );
         const created = await completeExport(core, row);
         return { status: 201, body: { export: await shown(request, created) } };
+      },
+    }),
+    ...scoped.post(`${path}/:export_id/take`, {
+      policy: 'volume:export_create',
+      target,
+      body: takeBody,
+      handle: async (request) => {
+        const row = await theExport(request);
+        const { volume_id: volume, export_name: attachment, stage } = row;
+        if (stage !== 'attached')
+          throw volumeFailure('refused', {
+            why: `The export ${attachment} of volume ${volume} is ${stage}. Create it again.`,
+          });
+        const take = { ...request.body.take, volume, attachment };
+        const taken = await takeVolume(core, take, () => shown(request, row));
+        return { body: { export: taken.shown, generation: taken.generation } };
+      },
+    }),
+    ...scoped.post(`${path}/:export_id/release`, {
+      policy: 'volume:export_delete',
+      target,
+      body: releaseBody,
+      handle: async (request) => {
+        const { volume_id: volume, export_name: name } = await theExport(request);
+        await core.engine.giveBack(volume, name, request.body.release.generation);
+        return { status: 204 };
+      },
+    }),
+    ...scoped.get('/volumes/:volume_id/holders', {
+      policy: 'volume:export_get',
+      target,
+      handle: async (request) => {
+        const { id } = await visibleRow(db, request, 'volume', parameter(request, 'volume_id'));
+        return { body: holdingView(await core.engine.holding(id)) };
       },
     }),
     ...scoped.delete(`${path}/:export_id`, {

@@ -4,6 +4,7 @@ import { isVisible, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import type { EngineConnection, EngineIoPoint, EngineReport } from '../engine.ts';
 import { engineIdOf } from '../exports/export-rows.ts';
+import { holdingView } from '../exports/holders.ts';
 import { volumeFailure } from '../failures.ts';
 import { timeOf } from '../fields.ts';
 import { keptBytesOf } from '../kept-data.ts';
@@ -35,6 +36,7 @@ export function statisticsRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         extra_quota_gib: rows.find(({ id }) => id === report.id)?.kept_gib ?? 0,
         mirror: mirrorView(lags.get(report.id), core.clock.latestUs()),
         clients: clientViews(report.connections, attachmentsOf.get(report.id) ?? []),
+        ...holdingView(report.holding),
         io: ioView(report.io),
       }));
       const { isComplete: complete, untilS: until, stepS: step_seconds } = reports;

@@ -88,6 +88,9 @@ export function memoryEngine(): MemoryEngine {
     connected: async () => [],
     writers: async () => [],
     releaseWriters: async () => [],
+    holding: async () => ({ generation: 0, holders: [], fenced: [] }),
+    take: async () => 1,
+    giveBack: async () => {},
     reconnect: async () => {},
     extend: async (id, sizeBytes) => {
       check('extend');

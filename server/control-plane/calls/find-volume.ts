@@ -9,6 +9,7 @@ import type { AdminCredentials, Identity } from '#core/identity';
 import { unlessMissing } from '#core/operations';
 import {
   type DeletedVolume,
+  holdingView,
   keptBytesOf,
   type OperatorVolume,
   type OperatorVolumes,
@@ -113,13 +114,15 @@ export async function listRowsOf(
   for (const id of new Set(volumes.map(({ projectId }) => projectId)))
     names.set(id, (await identity.findOwner({ id }))?.name);
   return volumes.map(({ id, name, sizeBytes: rounded, projectId, state }) => {
-    const { space, deletedParents = [], sizeBytes: size = rounded } = reportOf.get(id) ?? {};
+    const { space, deletedParents = [], sizeBytes: size = rounded, holding } = reportOf.get(id) ?? {};
+    const { holders = [], fenced = [] } = holding ? holdingView(holding, true) : {};
+    const held = { ...(holders.length > 0 && { holders }), ...(fenced.length > 0 && { fenced }) };
     const keptBytes = keptBytesOf({ deletedParents });
     const kept = keptBytes > 0 && { deleted_parent_bytes: keptBytes };
     const used = space && { used: space.liveBytes, snapshot_bytes: space.pinnedBytes };
     const stored = space?.storedBytes === undefined ? {} : { stored: space.storedBytes };
     const project = { project: names.get(projectId) ?? projectId, project_id: projectId };
-    return { id, name, size, ...project, state, ...used, ...stored, ...kept };
+    return { id, name, size, ...project, state, ...used, ...stored, ...kept, ...held };
   });
 }
 

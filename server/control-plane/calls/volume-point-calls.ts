@@ -121,7 +121,7 @@ async function revert(
 
 async function exportVolume(
   { records }: VolumeCallParts,
-  { volume, iscsi, tls, readOnly, id, snapshot: name }: CallArguments<'volume-export'>,
+  { volume, iscsi, tls, readOnly, id, snapshot: name, take }: CallArguments<'volume-export'>,
 ): Promise<VolumeExportInfo> {
   if (iscsi === true && tls === true)
     throw new Failure('invalid', 'bad-arguments', 'iSCSI has no TLS. Omit --tls or --iscsi');
@@ -129,7 +129,7 @@ async function exportVolume(
   const snapshot = name === undefined ? undefined : (await records.getSnapshot(volume, name)).id;
   const mode = readOnly === true || snapshot !== undefined ? 'ro' : 'rw';
   const attachment = exportNameFor({ id, iscsi, tls, readOnly, snapshot });
-  const spec = { name: attachment, protocol, mode, snapshot } as const;
+  const spec = { name: attachment, protocol, mode, snapshot, take } as const;
   const { connection } = await records.export(volume, spec);
   return exportInfoOf({ attachment, snapshot }, connection);
 }

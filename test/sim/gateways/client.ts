@@ -21,6 +21,8 @@ export interface ClientParts extends Pick<NbdDiskParts, 'connect' | 'exportName'
   /** A writer notices a fenced gateway at its next write. Only the lease protects a reader. */
   readonly onlyReads?: boolean;
   readonly connections?: number;
+  /** The gateways offer multi-conn. */
+  readonly isMultiConn?: boolean;
   /** Before one request in this many, a connection's path breaks and delays what is sent. */
   readonly abandonsEvery?: number | undefined;
 }
@@ -77,9 +79,9 @@ export class Client {
 
   private async request(): Promise<void> {
     const { random, model, moments, first, report } = this.parts;
-    const { abandonsEvery, connections = 1 } = this.parts;
+    const { abandonsEvery, isMultiConn = false } = this.parts;
     if (abandonsEvery !== undefined && random.below(abandonsEvery) === 0)
-      this.disk.any.abandon(connections === 1);
+      this.disk.any.abandon(!isMultiConn);
     const from = moments.next();
     const kind = this.parts.onlyReads === true ? 1 : random.below(20);
     if (kind === 0) {

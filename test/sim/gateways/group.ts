@@ -45,7 +45,8 @@ export class Group {
           exportName,
           first: half * clientSectors,
           timeoutMs: 8000,
-          connections: id === 'right' ? 2 : 1,
+          connections: id === 'right' && gateway.offersMultiConn ? 2 : 1,
+          isMultiConn: gateway.offersMultiConn,
           abandonsEvery: 40,
           onlyReads: readers.has(id),
           connect: (party) => {

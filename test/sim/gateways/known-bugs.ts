@@ -41,7 +41,7 @@ const planted: readonly Bug[] = [
   {
     name: 'an external client gets write-back',
     file: 'block-gateway/routing/member-writers.ts',
-    from: 'if (client.remote === true || client.via !== undefined) return true;',
+    from: 'if (mayBeRemote(client) || client.via !== undefined) return true;',
     to: 'if (client.host === undefined) return false;',
   },
   {

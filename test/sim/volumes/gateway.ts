@@ -76,6 +76,10 @@ export class Gateway {
     return idleCloseMs + leaseMs;
   }
 
+  get offersMultiConn(): boolean {
+    return this.parts.settings.nbdMultiConn;
+  }
+
   /** Undefined while it is down or starting. */
   get volumes(): VolumesOfGateway | undefined {
     return this.life?.volumes;

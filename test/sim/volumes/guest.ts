@@ -49,7 +49,7 @@ export class Guest {
     const connect = gateway.connect.bind(gateway);
     this.disk = new MultiConnDisk(
       { time, random, connect, exportName: volume.id, report },
-      random.below(4) === 0 ? 2 : 1,
+      random.below(2) === 0 && gateway.offersMultiConn ? 2 : 1,
     );
     volume.guests.add(this);
   }
@@ -93,7 +93,7 @@ export class Guest {
   }
 
   abandon(): void {
-    this.disk.any.abandon(this.disk.connections.length === 1);
+    this.disk.any.abandon(!this.gateway.offersMultiConn);
   }
 
   /** Completes its requests and disconnects. Most guests flush first. */

@@ -13,7 +13,6 @@ import {
   simpleReplyMagic,
   structuredReplyMagic,
 } from '#common/nbd/protocol';
-import { togetherMs } from '../../../block-gateway/volumes/holder/sole-writer.ts';
 import { End, type HeldBytes, type SimProcess } from './wire.ts';
 
 export interface NbdDiskParts {
@@ -37,6 +36,7 @@ interface Request {
 }
 
 const retryMs = 500;
+const timeoutMs = 2000;
 const lateMsMax = 300_000;
 
 /** Buffers a stream and returns it in pieces of a requested size. */
@@ -139,7 +139,7 @@ export class NbdDisk {
 
   /**
    * The path breaks, and the client times out and reconnects. What it has sent meanwhile arrives up
-   * to minutes later. `evenUnused` is for a client that opens no other connection meanwhile.
+   * to minutes later. `evenUnused` is for a gateway without multi-conn.
    */
   abandon(evenUnused: boolean): void {
     const { socket, parts } = this;
@@ -151,7 +151,7 @@ export class NbdDisk {
     this.abandoned.add(held);
     const late = (then: () => void) => time.after(random.unit() ** 4 * lateMsMax, then);
     const close = () => void (this.abandoned.delete(held) && held.close());
-    time.after(togetherMs * (1.1 + random.unit()), () => {
+    time.after(timeoutMs * (1.1 + random.unit()), () => {
       socket.destroy();
       late(() => {
         if (this.abandoned.has(held)) held.deliverData();

@@ -29,5 +29,6 @@ export function settingsOf(random: Random): BlockGatewaySettings {
     reclaimLiveShare: one(0.5, 0.9),
     reclaimDeadShare: one(0, 0.18, 0.4),
     closeTimeoutMs: one(30_000, 1000, 100),
+    nbdMultiConn: one(false, false, true),
   };
 }

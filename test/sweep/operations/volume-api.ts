@@ -1,5 +1,6 @@
 /** An entry for each workflow of the volume API, and for the operator's calls that run them. */
-import { changeWriters, readWriters } from '../../../block-gateway/volumes/holder/writer-rows.ts';
+import { admitted } from '../../../block-gateway/volumes/holder/holding.ts';
+import { changeHolding, readHolding } from '../../../block-gateway/volumes/holder/holding-row.ts';
 import type { CallName, CommandArguments } from '../../../core/control/calls/call-table.ts';
 import type { Subject } from '../fixture/kinds.ts';
 import { Refusal } from '../fixture/requests.ts';
@@ -53,9 +54,9 @@ const calling =
 const exporting = calling('volume-export', {});
 /** The record of a client that has crashed. */
 const leavingWriter: Step = ({ cloud, id }) => {
-  const flags = { isRemote: false, isShared: false, isFenced: false };
-  const writer = { attachment: '', address: '', gateway: '', ...flags };
-  return changeWriters(cloud.machine.stores.tables, id, () => [writer]);
+  const origin = { attachment: '', host: '', gateway: '' };
+  const writer = { ...origin, kind: 'export', sinceUs: 1, isShared: false } as const;
+  return changeHolding(cloud.machine.stores.tables, id, (now) => admitted(now, writer, []));
 };
 /** Snapshots may have equal names, so a client that lost the answer looks before it repeats. */
 const snapshotting: Step = async (scene) => {
@@ -130,7 +131,8 @@ export const volumeCallTable: Readonly<Partial<Record<CallName, Entry<MemoryClou
   },
   'volume-release': {
     ...recorded([], calling('volume-release', {}), leavingWriter),
-    shows: (cloud, { volume }) => readWriters(cloud.machine.stores.tables, idOf(volume)),
+    shows: async (cloud, { volume }) =>
+      (await readHolding(cloud.machine.stores.tables, idOf(volume))).holders,
   },
   'volume-detach': recorded(source, calling('volume-detach', { attachment: 'nbd' }), exporting),
 };

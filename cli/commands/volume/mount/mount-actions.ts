@@ -1,6 +1,6 @@
 /**
  * What `pileus volume mount` and `unmount` do. A mount:
- *   1. For a volume's name, creates an export of its own.
+ *   1. For a volume's name, creates an export of its own, and takes the volume.
  *   2. Connects, formats a volume without data, and mounts.
  *   3. Orders the mount for shutdown, and installs the unit for boot.
  * A failure or a signal undoes the steps, apart from a completed formatting.
@@ -28,6 +28,7 @@ import { isShuttingDown } from './systemd.ts';
 export interface MountRequest extends MountOptions, DataOptions {
   readonly snapshot?: string;
   readonly boot?: boolean;
+  readonly force?: boolean;
 }
 
 /** Less than the 90 s after which systemd kills a unit's command. */
@@ -41,6 +42,10 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
     const message = isNamed
       ? 'A volume can change under a read-only mount. Mount a snapshot, with --snapshot'
       : '--snapshot needs the name of a volume. On another host, export the snapshot, and mount that address with --read-only';
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  if (how.force === true && (!isNamed || how.snapshot !== undefined)) {
+    const message = "--force takes a volume for writing. Give the volume's name, and no snapshot";
     throw new Failure('invalid', 'bad-arguments', message);
   }
   if (
@@ -64,7 +69,7 @@ export async function mountVolume(source: string, folder: string, how: MountRequ
       const known = point.record ?? unit.record;
       if (point.mountedDevice !== undefined && !point.isMounted)
         throw occupied(point, 'Unmount that first');
-      const found = address ?? (await exportOf(source, { ...how, point, undo }));
+      const found = address ?? (await exportOf(source, { ...how, point, undo, known }));
       const record = withOwnGateway({ own: known?.own, ...found, folder: point.folder, readOnly });
       if (known !== undefined && (!isSameExport(known, record) || known.readOnly !== readOnly))
         throw occupied(point, `Release it with: pileus volume unmount ${point.folder}`);
@@ -196,10 +201,11 @@ async function mountNew(point: MountPoint, { record, how, undo, signal, isPatien
   if (isNew) print('The volume was empty, and is now formatted as ext4.');
 }
 
-type ExportParts = MountRequest & { point: MountPoint; undo: UndoSteps };
-
-/** An export with this prefix reserves its volume for one host. */
-const mountPrefix = 'mount-';
+type ExportParts = MountRequest & {
+  point: MountPoint;
+  undo: UndoSteps;
+  known: MountRecord | undefined;
+};
 
 /** Hosts may share the beginning of their names, or the whole name. */
 function hostLabel(): string {
@@ -209,16 +215,22 @@ function hostLabel(): string {
 }
 
 /** Its name is the same after a reboot, so a mount that was never released is found again. */
-async function exportOf(name: string, { data, snapshot, point, undo }: ExportParts) {
+async function exportOf(name: string, { data, snapshot, force, point, undo, known }: ExportParts) {
   const cloud = folderOf({ data });
   const attachments = await call(cloud, 'volume-attachments', { volume: name });
-  const attachment = `${mountPrefix}${hostLabel()}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
-  const request = { volume: name, id: attachment, ...(snapshot !== undefined && { snapshot }) };
+  const attachment = `mount-${hostLabel()}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
+  if (!attachments.some(({ id }) => id === attachment))
+    undo.push(() => revoke({ data: cloud.root, volume: name, attachment }));
+  // A take would end the secret that this folder is using.
+  const take = known === undefined && { take: { host: hostname(), force: force === true } };
+  const request = {
+    volume: name,
+    id: attachment,
+    ...(snapshot === undefined ? take : { snapshot }),
+  };
   const exported = await call(cloud, 'volume-export', request);
   const address = { uri: exported.uri, psk: exported.psk, addresses: exported.addresses };
-  const own = { data: cloud.root, volume: volumeIdOf(address), attachment };
-  if (!attachments.some(({ id }) => id === attachment)) undo.push(() => revoke(own));
-  return { ...address, own };
+  return { ...address, own: { data: cloud.root, volume: volumeIdOf(address), attachment } };
 }
 
 async function revoke({ data, volume, attachment }: OwnExport): Promise<void> {

@@ -14,6 +14,7 @@ export function mountCommands(): Command[] {
       .option('--read-only', 'for the address of a read-only export')
       .option('--partition <n>', 'mount this partition of the volume', integerArgument(1, 256))
       .option('--options <list>', 'further options for mount(8), after nodev,nosuid')
+      .option('--force', 'take the volume from the host that holds it, whose writes then fail')
       .option('--boot', 'also install a systemd unit that mounts it at boot')
       .option('--kernel-nbd', "use the kernel's nbd driver and nbd-client instead of FUSE")
       .addOption(dataOption())

@@ -1,0 +1,78 @@
+/** Who may write a volume, and the rules by which that changes (./DESIGN.md). Pure. */
+
+export interface Holder {
+  /** Empty for a client that named the volume by its ID. */
+  readonly attachment: string;
+  /** `taken` holds by a call, `export` by a first write, and `server` by its guest's connection. */
+  readonly kind: 'taken' | 'export' | 'server';
+  /** For display only. */
+  readonly host: string;
+  /** The volume's generation when the hold began. */
+  readonly generation: number;
+  readonly sinceUs: number;
+  /** Its attachment is multiattach. */
+  readonly isShared: boolean;
+  /** Where its client last began to write. Only that gateway records the client's end. */
+  readonly gateway: string;
+  /** Its client ended the connection without DISC: a crash, or an idle client's broken tunnel. */
+  readonly hasHungUp: boolean;
+}
+
+export interface Holding {
+  readonly generation: number;
+  readonly holders: readonly Holder[];
+  /** The plain exports whose client may have cached data that the volume no longer has. */
+  readonly fenced: readonly string[];
+}
+
+export type Entrant = Omit<Holder, 'generation' | 'hasHungUp'>;
+
+export const unheld: Holding = { generation: 0, holders: [], fenced: [] };
+
+/** The holders that cannot write beside the entrant. The volume service admits servers. */
+export const rivalsOf = ({ holders }: Holding, entrant: Entrant): Holder[] =>
+  holders.filter(
+    (one) =>
+      one.attachment !== entrant.attachment &&
+      !one.isShared &&
+      (!entrant.isShared || one.kind === 'taken') &&
+      !(one.kind === 'server' && entrant.kind === 'server'),
+  );
+
+/** Gives the volume to the entrant. A take always begins a generation, which has its own secret. */
+export function admitted(holding: Holding, entrant: Entrant, losers: readonly Holder[]): Holding {
+  const { attachment, kind } = entrant;
+  const own = holding.holders.find((one) => one.attachment === attachment);
+  const resumed = kind !== 'taken' && own?.kind === kind && losers.length === 0 ? own : undefined;
+  const rest = displaced(without(holding, attachment), losers);
+  const { generation, sinceUs } = resumed ?? { ...entrant, generation: holding.generation + 1 };
+  return {
+    generation: Math.max(holding.generation, generation),
+    holders: [...rest.holders, { ...entrant, generation, sinceUs, hasHungUp: false }],
+    fenced: rest.fenced,
+  };
+}
+
+/** A taker's secret ends with its hold. A plain export keeps its secret, so it is fenced. */
+export function displaced(holding: Holding, losers: readonly Holder[]): Holding {
+  const exports = losers.filter(({ kind }) => kind === 'export').map((one) => one.attachment);
+  return {
+    generation: holding.generation,
+    holders: holding.holders.filter((one) => !losers.includes(one)),
+    fenced: [...new Set([...holding.fenced, ...exports])],
+  };
+}
+
+export const without = (holding: Holding, attachment: string): Holding => ({
+  generation: holding.generation,
+  holders: holding.holders.filter((one) => one.attachment !== attachment),
+  fenced: holding.fenced.filter((one) => one !== attachment),
+});
+
+/** `generation` is that of a taker's secret, and undefined for any other. */
+export const holds = ({ holders }: Holding, attachment: string, generation: number | undefined) =>
+  holders.some(
+    (one) =>
+      one.attachment === attachment &&
+      (one.kind === 'taken' ? one.generation : undefined) === generation,
+  );
