@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { duplexPair } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Failure, seededRandom, systemClock, systemNet } from '#common';
+import { Failure, seededRandom, systemNet } from '#common';
 import { MemoryKept } from '#common/memory-kept';
 import { until } from '#common/testing/until';
 import { sliceOfBlob } from '#wire/slices';
@@ -54,8 +54,19 @@ async function snapshotBlock(id: string, snapshot: string, at: number): Promise<
 }
 
 describe('a writer in a worker', () => {
-  it.each([true, false])('ends its record only with DISC (sent: %s)', async (isSent) => {
-    const { id, client } = await connected(1);
+  it.each([true, false])('holds from its first write until DISC (sent: %s)', async (isSent) => {
+    const { id } = await gateway.volumes.create({ name: 'v', project: 'p', sizeBytes });
+    const path = join(gateway.folder, 'remote.sock');
+    const front = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (socket) =>
+      gateway.nbd.accept(socket, { local: true, remote: true }),
+    );
+    await systemNet.listen(front, { path });
+    const client = await gateway.connect(id, path);
+    front.close();
+    await read(client, 0);
+    await gateway.movable(id).moveTo(1);
+    expect((await gateway.volumes.holding(id)).holders).toEqual([]);
+    expect([await write(client, 0), gateway.movable(id).thread]).toEqual([done, 1]);
     if (isSent) client.send(request({ type: command.disconnect }));
     client.socket.end();
     await until(async () => expect(await gateway.volumes.connected([id])).toEqual([]));
@@ -252,16 +263,15 @@ describe('a volume in a worker', () => {
   });
 
   it('returns for a session that fences an earlier one', async () => {
-    // After `togetherMs` the second connection would be another client, and the first stay open.
-    await gateway.close();
-    gateway = await startThreadedGateway({ clock: { ...systemClock, monotonicMs: () => 0 } });
     const { id, client: abandoned, volume } = await connected(1);
     const client = await gateway.connect(id);
     expect(await write(client, 1)).toEqual(done);
     expect(volume.thread).toBe(0);
     await expect(volume.moveTo(1)).rejects.toMatchObject({ code: 'volume-not-moved' });
-    expect(await write(abandoned, 1, blockOf(2))).toBe('closed');
+    expect(await write(abandoned, 1, blockOf(2))).toBe('refused');
     expect(holds(await read(client, 1), 1)).toBe(true);
+    abandoned.socket.destroy();
+    await until(() => volume.canLeave);
     await volume.moveTo(1);
   });
 

@@ -76,6 +76,7 @@ export class VolumesOfGateway implements Volumes {
   readonly defaultDurability: DefaultDurability;
   readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
+  readonly connected = (ids: readonly string[]) => this.router.connected(ids);
   readonly holding = (id: string) => this.holdings.get(id);
   readonly take: Volumes['take'] = (request) => this.holdings.take(request);
   readonly giveBack: Volumes['giveBack'] = (...call) => this.holdings.giveBack(...call);
@@ -242,10 +243,6 @@ export class VolumesOfGateway implements Volumes {
     const call: HolderCall<void> = (holder, now) => holder.delete(now, options);
     const mayFence = options.force === true || head.writeBack === undefined;
     await this.router.atHolder(head, call, mayFence ? call : undefined);
-  }
-
-  connected(ids: readonly string[]): Promise<readonly string[]> {
-    return this.router.connected(ids);
   }
 
   private async deleteHere(head: VolumeHead, options: DeleteVolume): Promise<void> {

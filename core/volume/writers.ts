@@ -105,7 +105,7 @@ export function whyHeld(row: AttachmentRow): string {
 
 function whyWritten(id: string, change: Change, writer: EngineWriter): string {
   const { attachment, address, isConnected } = writer;
-  const client = attachment === '' ? 'a client of the local socket' : `the export ${attachment}`;
+  const client = `an NBD or iSCSI client of ${attachment ? `the export ${attachment}` : 'the local socket'}`;
   const remedy = isConnected
     ? `Stop or unmount it there${attachment && ', or delete the export'}.`
     : `It has no connection, but may only be idle. Stop it. If it has stopped, release the volume on its page in the dashboard, or with: pileus volume release ${id}`;

@@ -57,7 +57,7 @@ async function expectNothingOf(folder: string): Promise<void> {
 test('an empty volume is formatted, and cannot be mounted twice', async () => {
   expect(await mount('disk', first)).toContain('formatted as ext4');
   fs.writeFileSync(seen(first, 'file'), 'synced', { flush: true });
-  await expect(mount('disk', second)).rejects.toThrow('cannot have a second writer');
+  await expect(mount('disk', second)).rejects.toThrow('take the volume by force');
   const { nbd = '' } = await machine.call('volume-show', { volume: 'disk' });
   await expect(mount(nbd, second)).rejects.toThrow('Unmount it first');
   await expectNothingOf(second);
@@ -79,7 +79,7 @@ test('a refused mount keeps an export that it did not create', async () => {
 
 test('a volume is not mounted beside a client of its own address', async () => {
   const { nbd = '' } = await machine.call('volume-create', { name: 'guest', size });
-  await withNbd(nbd, () => expect(mount('guest', second)).rejects.toThrow('cannot be mounted'));
+  await withNbd(nbd, () => expect(mount('guest', second)).rejects.toThrow('held by operator'));
   await expect(mount(nbd, second, '--options', 'ro')).rejects.toThrow('may still write');
   expect(await attachmentsOf('guest')).toEqual([]);
 });
@@ -88,12 +88,10 @@ test('a mount without a connection prevents a revert and a deletion', async () =
   const volume = 'idle';
   await machine.call('volume-create', { name: volume, size });
   await machine.call('volume-snapshot', { volume, name: 'old' });
-  await machine.call('volume-export', { volume, id: 'mount-web1' });
+  await machine.call('volume-export', { volume, id: 'mount-web1', take: { host: 'web1' } });
   const revert = () => machine.call('volume-revert', { volume, snapshot: 'old' });
-  await expect(revert()).rejects.toThrow('is mounted');
-  await expect(machine.call('volume-delete', { volume, cascade: true })).rejects.toThrow(
-    'is mounted',
-  );
+  await expect(revert()).rejects.toThrow('on web1');
+  await expect(machine.call('volume-delete', { volume, cascade: true })).rejects.toThrow('on web1');
   await machine.call('volume-detach', { volume, attachment: 'mount-web1' });
   await revert();
 });

@@ -55,7 +55,7 @@ const notes: Readonly<Record<string, string>> = {
   'os-reset_status': 'sets an error status; any other value recomputes the status',
   'pileus:rotate-key':
     'Pileus extension: rotates the key of an encrypted volume without rewriting its data',
-  'pileus-release': 'Pileus extension: declares that writers without a connection have stopped',
+  'pileus-release': 'Pileus extension: frees the volume from holders that have no connection',
   'os-migrate_volume': '400: there is only one pool',
   'os-update_snapshot_status': '400: hypervisor-assisted snapshots are not used',
   failover_replication: 'the backend ID is a joined region, as in `failover_host`',

@@ -197,8 +197,9 @@ test('a host takes a volume through the API, is shown, and gives it back', async
   const client = await writer(first.export.connection.uri);
   expect(await a.pileus('volume', 'show', id)).toMatch(/held +by one on kvm1, connected, since 2/);
   const { generation, export: second } = await take('two', { force: true });
-  await expect(client.write(0, block)).rejects.toThrow();
-  await expect(NbdClient.connect(first.export.connection.uri)).rejects.toThrow();
+  const former = [client.write(0, block), NbdClient.connect(first.export.connection.uri)];
+  const outcomes = await Promise.allSettled(former);
+  expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
   await (await writer(second.connection.uri)).close();
   const holders = async () => (await answerOf('GET', `/volumes/${id}/holders`)).holders;
   expect(await holders()).toMatchObject([{ attachment: 'two', kind: 'taken', generation }]);

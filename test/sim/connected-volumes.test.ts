@@ -83,11 +83,21 @@ test.each([
 ])('a volume is not %s until its silent writer is released', async (change, method, end, body) => {
   const client = await connect();
   await client.device.zero(0, 512);
+  client.noteEnd?.('interrupted');
   client.release();
   const { status, text } = await scene.cloud.call('member', method, path + end, body, '3.70');
   expect([status, text]).toEqual([400, expect.stringContaining(`cannot be ${change}. It has no`)]);
   await scene.ask('POST', `${path}/action`, { 'pileus-release': {} });
   expect(await scene.volumes.writers(scene.volumeId)).toEqual([]);
+});
+
+test('a program that has ended without closing the volume prevents no deletion', async () => {
+  const client = await connect();
+  await client.device.zero(0, 512);
+  client.release();
+  expect(await scene.volumes.writers(scene.volumeId)).toMatchObject([{ hasHungUp: true }]);
+  await scene.ask('DELETE', `${path}?cascade=true`);
+  expect(await statusOf('GET', path)).toBe(404);
 });
 
 test('a writer that appears after the request keeps the content from being replaced', async () => {

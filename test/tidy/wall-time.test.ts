@@ -12,6 +12,8 @@ const storage =
 const harmless = {
   'block-gateway/engine/engine.ts': 'shows when lost writes were found',
   'block-gateway/volumes/attachments.ts': 'shows when an attachment was made',
+  'block-gateway/volumes/holder/holdings.ts': 'shows when a volume was taken',
+  'block-gateway/volumes/holder/seats.ts': 'shows when a hold began',
   'block-gateway/volumes/holder/reports.ts': 'ends the graphs of I/O',
   'block-gateway/volumes/holder/traffic.ts': 'shows when a client connected',
   'quorum/replica.ts': 'shows when a device was slow',

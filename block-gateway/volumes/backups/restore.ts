@@ -48,7 +48,7 @@ export async function restoreOriginal(
   const rows = [];
   for (const row of manifest.attachments) rows.push(await importAttachment(tables, id, row));
   const writable = rows.filter(({ mode }) => mode === 'rw');
-  await invalidateHolding({ tables }, id, writable);
+  if (writable.length > 0) await invalidateHolding({ tables }, id, writable);
 }
 
 /** They apply once the volume is whole, so that its history has no half-restored state. */

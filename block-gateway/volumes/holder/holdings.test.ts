@@ -159,7 +159,9 @@ test('a take needs as much force as the holder is alive, and names it', async ()
   const { take, connect, holders } = await hosts();
   await take('a', { host: 'kvm1' });
   const a = await connect('a');
-  await expect(take('b', { force: 'idle' })).rejects.toThrow(/held by a on kvm1/);
+  await expect(take('b', { force: 'idle' })).rejects.toThrow(
+    withCode('volume-held', 'held by a on kvm1'),
+  );
   await a.end('broken');
   await expect(take('b')).rejects.toThrow(withCode('volume-held'));
   await take('b', { force: 'idle' });
@@ -185,7 +187,9 @@ test('a guest displaces an export, and nothing displaces a guest', async () => {
   await a.write();
   const guest = await connect('b', { host: 'h1' });
   expect([await a.write(), await write('c')]).toEqual(['nbd-gone', 'other-writer']);
-  await expect(take('c', { force: true })).rejects.toThrow(/held by a server/);
+  await expect(take('c', { force: true })).rejects.toThrow(
+    withCode('volume-held', 'held by a server'),
+  );
   await guest.end('broken');
   expect([await holders(), await write('a')]).toEqual([[], 'other-writer']);
 });

@@ -28,7 +28,14 @@ export class Holdings {
     const isShared = (await this.attachments.get(volume, attachment)).multiattach === true;
     const sinceUs = Math.floor(clock.nowUs());
     const entrant = { attachment, kind: 'taken', host, sinceUs, isShared, gateway: '' } as const;
-    const seen = await this.get(volume);
+    const { seen, connections } = await this.observe(volume);
+    // A guest that has only read so far holds nothing yet.
+    const client = connections
+      .filter(({ readOnly, isGuest }) => !readOnly && !isGuest)
+      .map((one) => ({ attachment: one.attachment ?? '', host: one.address ?? '' }))
+      .find((one) => one.attachment !== attachment && !isKnown(seen, one.attachment));
+    if (client !== undefined && !request.force && request.beside !== true && !isShared)
+      throw heldBy(volume, { ...client, kind: 'export' });
     let losers: readonly Holder[] = [];
     const { generation } = await changeHolding(tables, volume, (present) => {
       const rivals = rivalsOf(present, entrant);
@@ -160,6 +167,9 @@ export const withConnections = (
 const isConnected = (connections: readonly VolumeConnection[], attachment: string): boolean =>
   connections.some((one) => !one.readOnly && (one.attachment ?? '') === attachment);
 
+const isKnown = ({ holders, fenced }: Holding, attachment: string): boolean =>
+  fenced.includes(attachment) || holders.some((one) => one.attachment === attachment);
+
 const isIdle = ({ attachment, generation }: Holder, seen: VolumeHolding): boolean =>
   seen.holders.some(
     (one) => one.attachment === attachment && one.generation === generation && !one.isConnected,
@@ -175,7 +185,10 @@ function writerOf(holder: VolumeHolding['holders'][number]): VolumeWriter {
   return { attachment, address, isConnected, hasHungUp };
 }
 
-function heldBy(volumeId: string, { attachment, host, kind }: Holder): Failure {
+function heldBy(
+  volumeId: string,
+  { attachment, host, kind }: Pick<Holder, 'attachment' | 'host' | 'kind'>,
+): Failure {
   const holder = `${attachment || 'the local socket'}${host && host !== attachment ? ` on ${host}` : ''}`;
   const message =
     kind === 'server'

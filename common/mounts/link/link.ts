@@ -6,7 +6,7 @@
  *   3. A silent connection is abandoned if its gateway no longer greets, or after a long time.
  *   4. If gateways deny the export and none opens it, several times in a row, it is revoked. All
  *      requests fail from then on, because another host may have written the volume since.
- *   5. They also fail once a write or flush is forbidden, since the host's caches no longer match the volume.
+ *   5. They also fail once a write or flush is forbidden, since the host's caches are then stale.
  */
 import type { Clock } from '../../clock.ts';
 import { isFailure } from '../../failure.ts';

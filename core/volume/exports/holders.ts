@@ -1,4 +1,4 @@
-/** Takes a volume for an export, and shows who holds it (block-gateway/volumes/holder/DESIGN.md). */
+/** Takes a volume for an export, and shows who holds it. */
 import { isFailure } from '#common';
 import { findRows } from '#core/state';
 import { isMultiattach } from '../attachments.ts';

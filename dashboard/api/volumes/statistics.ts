@@ -24,6 +24,14 @@ export interface VolumeClient {
   readonly connected_at: string;
 }
 
+export interface VolumeHolder {
+  readonly attachment: string;
+  readonly kind: 'taken' | 'export' | 'server';
+  readonly host: string;
+  readonly since: string | null;
+  readonly connected: boolean;
+}
+
 export interface VolumeStatistics {
   readonly volume_id: string;
   readonly size_bytes: number;
@@ -39,6 +47,9 @@ export interface VolumeStatistics {
   readonly restorable_since: string | null;
   readonly mirror: { readonly region: string; readonly lag_seconds: number | null } | null;
   readonly clients: readonly VolumeClient[];
+  readonly holders: readonly VolumeHolder[];
+  /** The exports that may not write until they are released. */
+  readonly fenced: readonly string[];
   /** Null if it had no request in the span. */
   readonly io: Io | null;
 }

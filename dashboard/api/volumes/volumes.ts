@@ -163,6 +163,12 @@ export async function revertTo(
   volumes.touch();
 }
 
+/** Frees it from the holders that have no connection. */
+export async function releaseVolume(id: string): Promise<void> {
+  await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body: { 'pileus-release': {} } });
+  volumes.touch();
+}
+
 /** The state of a volume or of a server's disk before a revert. */
 export interface UndoPoint {
   readonly id: string;

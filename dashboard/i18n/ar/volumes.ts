@@ -38,6 +38,15 @@ export const volumes: PageWords['volumes'] = {
   clients: 'العملاء',
   connectedClients: 'العملاء المتصلون',
   noClients: 'لا يوجد عميل متصل.',
+  holders: {
+    title: 'محجوز بواسطة',
+    connected: 'متصل',
+    unconnected: 'غير متصل',
+    fenced: 'فقد وحدة التخزين ولا يمكنه الكتابة',
+    release: 'تحرير',
+    releaseWarning:
+      'حرّر وحدة التخزين فقط إذا توقف العملاء غير المتصلين. قد يكتب ضيف ما زال يعمل فوق بيانات أحدث لاحقًا. إن لم تكن متأكدًا فاحذف تصديره بدلًا من ذلك.',
+  },
   clientKinds: { server: 'خادم', nbd: 'عميل NBD', iscsi: 'هدف iSCSI' },
   connectedSince: (time) => `منذ ${time}`,
   incomplete: 'لم يستجب أحد أجهزة العنقود، فلا يظهر عملاؤه ولا عملياتهم.',

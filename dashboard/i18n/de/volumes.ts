@@ -38,6 +38,15 @@ export const volumes: PageWords['volumes'] = {
   clients: 'Clients',
   connectedClients: 'Verbundene Clients',
   noClients: 'Kein Client ist verbunden.',
+  holders: {
+    title: 'Belegt von',
+    connected: 'verbunden',
+    unconnected: 'nicht verbunden',
+    fenced: 'Hat das Volume verloren und kann nicht schreiben',
+    release: 'Freigeben',
+    releaseWarning:
+      'Geben Sie das Volume nur frei, wenn die Clients ohne Verbindung beendet sind. Ein Gast, der noch läuft, könnte später neuere Daten überschreiben. Löschen Sie im Zweifel stattdessen seinen Export.',
+  },
   clientKinds: { server: 'Server', nbd: 'NBD-Client', iscsi: 'iSCSI-Target' },
   connectedSince: (time) => `seit ${time}`,
   incomplete: 'Eine Maschine des Clusters antwortet nicht. Ihre Clients und deren I/O fehlen hier.',

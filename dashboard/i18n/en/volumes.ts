@@ -36,6 +36,15 @@ export const volumes = {
   clients: 'Clients',
   connectedClients: 'Connected clients',
   noClients: 'No client is connected.',
+  holders: {
+    title: 'Held by',
+    connected: 'connected',
+    unconnected: 'not connected',
+    fenced: 'Lost the volume, and cannot write',
+    release: 'Release',
+    releaseWarning:
+      'Release the volume only if the clients without a connection have stopped. A guest that is still running could later overwrite newer data. If you are not sure, delete its export instead.',
+  },
   clientKinds: { server: 'Server', nbd: 'NBD client', iscsi: 'iSCSI target' },
   connectedSince: (time: string) => `since ${time}`,
   incomplete: 'A machine of the cluster did not answer. Its clients and their I/O are not shown.',

@@ -25,6 +25,7 @@ import { VolumeLink } from './copies.tsx';
 import { accessOf, Exports } from './exports.tsx';
 import { Attachments, lagText, sizeOf, sizeOrUnknown, UsedBar } from './figures.tsx';
 import { Graphs } from './graphs.tsx';
+import { Holders } from './holders.tsx';
 import { Mirror } from './mirror.tsx';
 import { Timeline } from './timeline.tsx';
 import { typeName } from './type-name.ts';
@@ -59,6 +60,7 @@ export function VolumePage({ id }: { readonly id: string }) {
         <Details volume={volume} />
         <Clients clients={figures?.clients} />
       </div>
+      {figures && <Holders of={figures} />}
       <Exports volume={volume} />
       <Timeline volume={volume} since={figures?.restorable_since ?? undefined} />
       {volume.replication_status !== null && <Mirror volume={volume} volumeSource={source} />}

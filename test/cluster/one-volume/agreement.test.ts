@@ -101,8 +101,8 @@ test('the list has a header, and shows the project, the state and the usage', as
   const lines = (await cloud.pileus(['volume', 'list']))
     .split('\n')
     .map((one) => one.split(/ {2,}/));
-  expect(lines[0]).toEqual(['name', 'project', 'size', 'used', 'state', 'id']);
-  expect(lines).toContainEqual(['readme', 'admin', '512 MiB', '8 KiB', 'in-use', id]);
+  expect(lines[0]).toEqual(['name', 'project', 'size', 'used', 'state', 'held by', 'id']);
+  expect(lines).toContainEqual(['readme', 'admin', '512 MiB', '8 KiB', 'in-use', '-', id]);
 });
 
 test('the command deletes no exported volume, although no client is connected', async () => {

@@ -81,6 +81,30 @@ const planted: readonly Bug[] = [
     to: '',
   },
   {
+    name: 'a displaced export is not fenced',
+    file: 'block-gateway/volumes/holder/holding.ts',
+    from: '...holding.fenced, ...exports',
+    to: '...holding.fenced',
+  },
+  {
+    name: 'a take keeps the former holder',
+    file: 'block-gateway/volumes/holder/holdings.ts',
+    from: 'losers = request.beside === true ? [] : rivals;',
+    to: 'losers = [];',
+  },
+  {
+    name: 'a restore fences no export',
+    file: 'block-gateway/volumes/backups/restore.ts',
+    from: 'await invalidateHolding({ tables }, id, writable);',
+    to: '',
+  },
+  {
+    name: 'a release leaves an export fenced',
+    file: 'block-gateway/volumes/holder/holdings.ts',
+    from: '(one) => !isUnfenced(one)',
+    to: '() => true',
+  },
+  {
     name: 'a session supersedes only connections through other gateways',
     file: 'block-gateway/volumes/holder/sessions.ts',
     from: 'one.isSuperseded = true;',
