@@ -302,8 +302,12 @@ export class IscsiTargets {
   }
 
   private isWanted(target: Target): boolean {
-    const mayLogIn = systemClock.monotonicMs() - target.loginMs < loginMsMax;
-    return isConnected(target) && (mayLogIn || this.parts.fence.isInUse(target.name.iqn));
+    const { fence } = this.parts;
+    const { iqn } = target.name;
+    // A connection that has written holds the volume, and a later login replaces it anyway.
+    const waitMs = fence.written.has(iqn) ? freshMs : loginMsMax;
+    const mayLogIn = systemClock.monotonicMs() - target.loginMs < waitMs;
+    return isConnected(target) && (mayLogIn || fence.isInUse(iqn));
   }
 
   private async check(target: Target): Promise<void> {

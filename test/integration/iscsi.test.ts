@@ -33,7 +33,7 @@ test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD c
   expect((await flushesOf(cloud)) - before).toBeGreaterThanOrEqual(2);
 
   expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
-  // This fences the target's connection, which the next login must not inherit.
+  // The logout has given the volume back, and the next login takes it again.
   await io(nbd, 'read -P 1 2M 2M', 'write -P 2 2M 1M');
   await io(uri, 'read -P 2 2M 1M');
   await writeOnTwoPaths(uri);

@@ -114,7 +114,12 @@ export async function listRowsOf(
   for (const id of new Set(volumes.map(({ projectId }) => projectId)))
     names.set(id, (await identity.findOwner({ id }))?.name);
   return volumes.map(({ id, name, sizeBytes: rounded, projectId, state }) => {
-    const { space, deletedParents = [], sizeBytes: size = rounded, holding } = reportOf.get(id) ?? {};
+    const {
+      space,
+      deletedParents = [],
+      sizeBytes: size = rounded,
+      holding,
+    } = reportOf.get(id) ?? {};
     const { holders = [], fenced = [] } = holding ? holdingView(holding, true) : {};
     const held = { ...(holders.length > 0 && { holders }), ...(fenced.length > 0 && { fenced }) };
     const keptBytes = keptBytesOf({ deletedParents });
