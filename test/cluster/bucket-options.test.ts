@@ -215,6 +215,13 @@ test('a rule that only moves objects is not shown as an expiry', async () => {
   expect(stdout).toMatch(/^expiry +objects after 7 days, [^,]*\ntransitions +1 rule of/m);
 });
 
+test('a printed openrc names its project as it is, for the shell that loads it', async () => {
+  const project = '\u2068lab\u2069';
+  const printed = await cloud.pileus(['user', 'create', 'marked', '--project', project]);
+  expect(printed).toContain(`OS_PROJECT_NAME='${project}'`);
+  expect(printed).toContain('\\u2068lab\\u2069 (');
+});
+
 test('only those who control a bucket restore it through the API', async () => {
   const { api } = cloud.info.endpoints;
   const statusFor = async (role: string, project: string) => {

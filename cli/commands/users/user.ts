@@ -17,6 +17,7 @@ import {
   groupCommand,
   type OutputOptions,
   print,
+  printDocument,
 } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
 import { renderClients } from './client-configurations.ts';
@@ -136,7 +137,7 @@ function createCommand(): Command {
     if (options.json === true || user.s3 === undefined) return;
     const info = await call(folderOf(options), 'info');
     print(`\nThe secret is shown only now. To set up a client:\n`);
-    print(renderClients({ name, s3: user.s3, bucket }, info));
+    printDocument(renderClients({ name, s3: user.s3, bucket }, info));
   });
 }
 
@@ -154,7 +155,7 @@ async function createUser(options: CreateOptions & { readonly name: string }) {
   const isGenerated = (options.password ?? options.passwordStdin) === undefined;
   const login = info && giveLogin(user, info, { password, isGenerated, file });
   printCreated({ ...user, ...login }, options);
-  if (login !== undefined && options.json !== true) print(`\n${renderLogin(login, file)}`);
+  if (login !== undefined && options.json !== true) printDocument(`\n${renderLogin(login, file)}`);
   return user;
 }
 
