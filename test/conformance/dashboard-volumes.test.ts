@@ -177,6 +177,10 @@ test('a revert asks first, and the timeline offers to undo it', async () => {
   await person.button('Undo revert Before the revert').click();
   await person.submit();
   await until(async () => expect(await person.button(/^Undo revert/).count()).toBe(2));
+  await person.button('Actions for Before the revert').first().click();
+  await person.page.locator(':popover-open').getByRole('button', { name: 'Delete' }).click();
+  await person.submit();
+  await until(async () => expect(await person.button(/^Undo revert/).count()).toBe(1));
 });
 
 test('a form sets a schedule, whose snapshot can be exported', async () => {
