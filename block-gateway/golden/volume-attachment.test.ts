@@ -46,8 +46,10 @@ test('version 2 opens and is written', async () => {
   expect(await stored()).toEqual(golden('2'));
 });
 
-async function withRow(name: 'writers' | 'holders') {
-  const body = fs.readFileSync(join(import.meta.dirname, `volume-${name}-1.bin`));
+const rowFiles = { writers: 'volume-writers-1.bin', holders: 'volume-holders-1.bin' };
+
+async function withRow(name: keyof typeof rowFiles) {
+  const body = fs.readFileSync(join(import.meta.dirname, rowFiles[name]));
   const row = { table: 'volume-attach', partition: `${volume}/${name}`, sort: name };
   const { tables } = new MemoryStore();
   await tables.put(row, { meta: Buffer.alloc(0), bytes: 0, body });
