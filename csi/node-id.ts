@@ -1,4 +1,4 @@
-/** A node's ID is also the name of its exports. The prefix `mount-` makes them exclusive. */
+/** A node's ID is also the name of its exports. Kubernetes has stored it, so its form is fixed. */
 import { hash } from 'node:crypto';
 
 export function nodeIdOf(nodeName: string): string {
@@ -8,3 +8,6 @@ export function nodeIdOf(nodeName: string): string {
 
 export const isNodeId = (text: string): boolean =>
   /^mount-csi-[\w-]{1,40}-[0-9a-f]{12}$/.test(text);
+
+/** The beginning of the node's name. */
+export const nodeLabelOf = (id: string): string => id.slice('mount-csi-'.length, -13);

@@ -13,8 +13,8 @@ interface CsiOptions {
 }
 
 const about = `
-It acts as the user and project of the loaded openrc. The chart tools/helm/pileus-csi runs it:
-see docs/operator/csi.md.`;
+It acts as the user and project of the loaded openrc. A node needs none: it gets a credential for
+each of its volumes. The chart tools/helm/pileus-csi runs it: see docs/operator/csi.md.`;
 
 export const csiCommand = (): Command =>
   new Command('csi')
@@ -39,7 +39,9 @@ async function runDriver(socket: string, { node, fsType, registration }: CsiOpti
   const { startDriver } = await import('#csi');
   const { credentialsIn } = await import('../servers/credentials.ts');
   const { Session } = await import('../servers/session.ts');
-  const credentials = await credentialsIn(process.env);
+  const isOnlyNode = node !== undefined && !process.env.OS_AUTH_URL;
+  const credentials = isOnlyNode ? undefined : await credentialsIn(process.env);
+  const caFile = process.env.OS_CACERT || undefined;
   if (registration !== undefined && node === undefined)
     throw new Failure('invalid', 'bad-arguments', 'Only a node registers. Add --node');
   if (node !== undefined) {
@@ -52,7 +54,8 @@ async function runDriver(socket: string, { node, fsType, registration }: CsiOpti
   const driver = await startDriver({
     socket: resolve(socket.replace(/^unix:\/\//, '')),
     version,
-    logIn: () => Session.open(credentials, sessionOptions),
+    logIn: credentials && (() => Session.open(credentials, sessionOptions)),
+    logInWith: (login) => Session.open({ ...login, caFile }, sessionOptions),
     node: node ? { name: node === true ? hostname() : node, fileSystem: fsType } : undefined,
     registration: registration && resolve(registration),
     clock: systemClock,

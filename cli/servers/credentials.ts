@@ -1,5 +1,6 @@
 /** Who `pileus server` acts as: the user of a loaded `openrc`, or the folder's administrator. */
 import { Failure } from '#common/failure';
+import { authOf } from '#common/volume-client/application-credentials';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { askPassword } from '../password-input.ts';
@@ -41,8 +42,7 @@ export async function credentialsIn(env: NodeJS.ProcessEnv): Promise<Credentials
       id: required('OS_APPLICATION_CREDENTIAL_ID'),
       secret: required('OS_APPLICATION_CREDENTIAL_SECRET'),
     };
-    const identity = { methods: ['application_credential'], application_credential };
-    return { ...place, auth: { identity } };
+    return { ...place, auth: authOf(application_credential) };
   }
   const domainOf = (owner: string) =>
     env[`OS_${owner}_DOMAIN_NAME`]

@@ -6,7 +6,7 @@ const textOrNull = Type.Union([text, Type.Null()]);
 export const identified = Type.Object({ id: text });
 
 export const token = Type.Object({
-  user: Type.Object({ name: text, domain: Type.Object({ id: text }) }),
+  user: Type.Object({ id: text, name: text, domain: Type.Object({ id: text }) }),
   project: Type.Object({ id: text, name: text }),
   roles: Type.Array(Type.Object({ name: text })),
   catalog: Type.Array(

@@ -107,6 +107,12 @@ export class ExportDevice {
     }
   }
 
+  /** Whether it works, and has this export with this secret. */
+  serves(source: DeviceSource): boolean {
+    const known = this.link.source;
+    return !this.isDead && (known === undefined || isSameExport(known, source));
+  }
+
   /** The link uses the source's addresses from its next connection on. */
   readdress(source: DeviceSource): void {
     const known = this.link.source;

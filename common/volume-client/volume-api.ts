@@ -8,7 +8,8 @@ import { pollUntil } from '../time/poll.ts';
 
 /** A login to one project. A path begins with the type of a service in the catalog. */
 export interface ApiSession {
-  readonly credentials: { readonly identityUrl: string };
+  readonly credentials: { readonly identityUrl: string; readonly region?: string | undefined };
+  readonly user: { readonly id: string };
   send(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: object): Promise<unknown>;
   get<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>>;
   list<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>[]>;
@@ -37,6 +38,7 @@ const schemas = {
     ...common,
     encrypted: Type.Boolean(),
     'pileus:restorable_until': Type.Optional(text),
+    multiattach: Type.Boolean(),
     'os-vol-tenant-attr:tenant_id': text,
   }),
   snapshot: Type.Object({
@@ -85,6 +87,23 @@ const volumeExport = Type.Object({
   ]),
 });
 
+const holder = Type.Object({
+  attachment: text,
+  host: text,
+  generation: Type.Number(),
+  since: text,
+  connected: Type.Boolean(),
+});
+
+export interface Take {
+  /** For people. */
+  readonly host?: string;
+  /** Whether it displaces another holder. `idle`: only one without a connection. */
+  readonly force?: boolean | 'idle';
+  /** Joins the holder as a second writer. */
+  readonly beside?: boolean;
+}
+
 type Kind = keyof typeof schemas;
 type Resource<K extends Kind> = Static<(typeof schemas)[K]>;
 export type Volume = Resource<'volume'>;
@@ -99,7 +118,7 @@ const restingStatus = /^(available|in-use|reserved|attaching|detaching|maintenan
 export const isId = (id: string): boolean => /^[0-9a-f-]{32,36}$/.test(id);
 
 export class VolumeApi {
-  private readonly session: () => Promise<ApiSession>;
+  readonly session: () => Promise<ApiSession>;
   private readonly clock: Clock;
 
   constructor(session: () => Promise<ApiSession>, clock: Clock) {
@@ -204,6 +223,22 @@ export class VolumeApi {
     return { uri: uriSeenFrom(identityUrl, uri), psk: `${psk_identity}:${psk_key}`, addresses };
   }
 
+  /** Returns the export's new address. Its earlier secrets never open the volume again. */
+  async take(volumeId: string, name: string, take: Take): Promise<ExportAddress> {
+    const reply = await this.send('POST', `volumes/${volumeId}/exports/${name}/take`, { take });
+    return await this.addressOf(Value.Parse(volumeExport, Object(reply).export));
+  }
+
+  /** With `generation`, only that take is ended. */
+  async release(volumeId: string, name: string, generation?: number): Promise<void> {
+    const path = `volumes/${volumeId}/exports/${name}/release`;
+    await ifFound(this.send('POST', path, { release: { generation } }));
+  }
+
+  holdersOf(volumeId: string) {
+    return this.get(`volumes/${volumeId}/holders`, 'holders', Type.Array(holder));
+  }
+
   /** When this returns, the export's clients can write no more. */
   async deleteExport(volumeId: string, id: string): Promise<void> {
     await ifFound(this.send('DELETE', `volumes/${volumeId}/exports/${id}`));
@@ -225,7 +260,7 @@ export const operationFailed = (what: string) =>
     `${what}. For the cause, run: openstack --os-volume-api-version 3.5 volume message list`,
   );
 
-async function ifFound<T>(request: Promise<T>): Promise<T | undefined> {
+export async function ifFound<T>(request: Promise<T>): Promise<T | undefined> {
   try {
     return await request;
   } catch (error) {

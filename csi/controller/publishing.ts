@@ -1,12 +1,20 @@
 /**
  * Gives a volume to one node.
- *   1. Deletes the exports of other nodes. The server answers when their clients are fenced.
- *   2. Creates this node's export. The server refuses it while there is any other writer.
+ *   1. Deletes the exports and credentials of other nodes. The server answers when they are fenced.
+ *   2. Creates this node's export, and takes the volume with it, unless another client has it.
+ *   3. Saves what an interrupted formatting may have left, since the node will discard that.
+ *   4. Creates the node's credential, which can take this volume with this export, and no more.
  */
-import { Failure } from '#common/failure';
-import type { VolumeApi } from '#common/volume-client/volume-api';
-import { isNodeId } from '../node-id.ts';
+import { Failure, isFailure } from '#common/failure';
+import { createCredential, deleteCredential } from '#common/volume-client/application-credentials';
+import {
+  operationFailed,
+  type VolumeApi,
+  type VolumeExport,
+} from '#common/volume-client/volume-api';
+import { isNodeId, nodeLabelOf } from '../node-id.ts';
 import { type OfVolume, required, supported, type VolumeCapability } from '../protocol/requests.ts';
+import { formattingKey, formattingSnapshotName, usedKey } from '../volume-marks.ts';
 
 type OnNode = OfVolume & { readonly nodeId: string };
 
@@ -22,16 +30,75 @@ export async function publishVolume(
     const message = `${nodeId} is not the ID of a node of this driver. See: kubectl describe csinode`;
     throw new Failure('missing', 'not-found', message);
   }
-  for (const { id, name, status } of await api.exportsOf(volumeId))
-    if (isNodeId(name) && (name !== nodeId || status === 'detaching'))
-      await api.deleteExport(volumeId, id);
-  // Kubernetes stores and logs a publish context, so the node asks the API for the export's key.
-  await api.ensureExport(volumeId, { name: nodeId, tls: true });
+  let own: VolumeExport | undefined;
+  for (const one of await api.exportsOf(volumeId))
+    if (one.name === nodeId && one.status === 'attached') own = one;
+    else if (isNodeId(one.name)) await withdraw(api, volumeId, one);
+  // A repetition does not take the volume again, which would cut off the node's mount.
+  own ??= await reserve(api, request);
+  await saveUnfinished(api, volumeId, own.id);
+  return { publishContext: await issueCredential(api, volumeId, own) };
 }
 
 /** Without a node, it applies to all. */
 export async function unpublishVolume(api: VolumeApi, { volumeId, nodeId }: OnNode) {
   if ((await api.find('volume', volumeId)) === undefined) return;
-  for (const { id, name } of await api.exportsOf(volumeId))
-    if (isNodeId(name) && (nodeId === '' || name === nodeId)) await api.deleteExport(volumeId, id);
+  for (const one of await api.exportsOf(volumeId))
+    if (isNodeId(one.name) && (nodeId === '' || one.name === nodeId))
+      await withdraw(api, volumeId, one);
+}
+
+const credentialNameOf = (volumeId: string, { name }: VolumeExport) => `csi-${volumeId}-${name}`;
+
+/** The export goes last, so that a repetition finds the credential. */
+async function withdraw(api: VolumeApi, volumeId: string, published: VolumeExport): Promise<void> {
+  await deleteCredential(await api.session(), credentialNameOf(volumeId, published));
+  await api.deleteExport(volumeId, published.id);
+}
+
+async function reserve(api: VolumeApi, { volumeId, nodeId }: OnNode): Promise<VolumeExport> {
+  const created = await api.ensureExport(volumeId, { name: nodeId, tls: true });
+  try {
+    await api.take(volumeId, nodeId, { host: nodeLabelOf(nodeId) });
+  } catch (error) {
+    if (isFailure(error, 'conflict')) await api.deleteExport(volumeId, created.id);
+    throw error;
+  }
+  return created;
+}
+
+/** It cannot be told from raw data that another client has written since. */
+async function saveUnfinished(api: VolumeApi, volume_id: string, exportId: string): Promise<void> {
+  const { metadata: marks } = await api.getSettled('volume', volume_id);
+  if (marks[usedKey] !== undefined || (marks[formattingKey] ?? exportId) === exportId) return;
+  const take = async (): Promise<string> => {
+    const metadata = { [formattingKey]: exportId };
+    const snapshot = { name: formattingSnapshotName, volume_id, force: true, metadata };
+    return Object(await api.send('POST', 'snapshots', { snapshot })).snapshot.id;
+  };
+  const all = await api.list('snapshot', { volume_id });
+  const id = all.find(({ metadata }) => metadata[formattingKey] === exportId)?.id ?? (await take());
+  const { status } = await api.getSettled('snapshot', id);
+  if (status === 'available') return;
+  await api.delete('snapshot', id);
+  throw operationFailed(`The snapshot ${id} before formatting could not be taken`);
+}
+
+/** A secret cannot be read again, so a repetition replaces the credential. No mount needs it. */
+async function issueCredential(api: VolumeApi, volumeId: string, own: VolumeExport) {
+  const session = await api.session();
+  const [name, volume] = [credentialNameOf(volumeId, own), `volumes/${volumeId}`];
+  await deleteCredential(session, name);
+  const credential = await createCredential(session, {
+    name,
+    description: `Lets the Kubernetes node ${nodeLabelOf(own.name)} mount volume ${volumeId}`,
+    requests: [
+      ['GET', volume],
+      ['POST', `${volume}/metadata`],
+      ['GET', `${volume}/exports/${own.name}`],
+      ['POST', `${volume}/exports/${own.name}/take`],
+    ],
+  });
+  const { identityUrl, region = '' } = session.credentials;
+  return { identityUrl, region, ...credential };
 }

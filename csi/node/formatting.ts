@@ -2,17 +2,16 @@
  * Formats a new volume, also if the node that began it has failed.
  *
  * Invariant: a volume is formatted only if it has never been staged, and the gateway reports that
- * it holds no data. What an unfinished formatting left is first moved to a snapshot, because it
- * cannot be told from raw data that another client has written since. No other client writes while
- * the node's export exists, so each export needs at most one snapshot.
+ * it holds no data. What another node's unfinished formatting left is in a snapshot, which the
+ * controller took when it published the volume here. No other client has written since.
  */
 import { isFailure } from '#common/failure';
 import { type ExportDevice, waiting } from '#common/mounts/export-device';
 import { ensureFileSystem } from '#common/mounts/file-system';
 import { runTool, tryTool } from '#common/system/tools';
-import { operationFailed, type Volume, type VolumeApi } from '#common/volume-client/volume-api';
+import type { Volume, VolumeApi } from '#common/volume-client/volume-api';
 import type { FileSystemType } from '../protocol/requests.ts';
-import { formattingKey, formattingSnapshotName, usedKey } from '../volume-marks.ts';
+import { formattingKey, usedKey } from '../volume-marks.ts';
 
 interface Formatting {
   readonly volume: Volume;
@@ -33,10 +32,8 @@ export async function prepareFileSystem(api: VolumeApi, formatting: Formatting):
   const mayFormat = volume.metadata[usedKey] === undefined;
   const begunBy = volume.metadata[formattingKey];
   if (mayFormat && (await device.isUnwritten())) await api.mark(volume.id, formattingKey, exportId);
-  else if (mayFormat && begunBy !== undefined && (await isHalfFormatted(formatting))) {
-    if (begunBy !== exportId) await ensureSnapshot(api, formatting);
+  else if (mayFormat && begunBy !== undefined && (await isHalfFormatted(formatting)))
     await runTool(['blkdiscard', '-f', device.attached], waiting);
-  }
   return (await ensureFileSystem(device, wanted, { mayFormat })).type;
 }
 
@@ -49,18 +46,4 @@ async function isHalfFormatted({ device, wanted }: Formatting): Promise<boolean>
   }
   const flag = ['od', '-An', '-tu1', `-j${xfsUnfinishedAt}`, '-N1', device.attached];
   return Number(await runTool(flag, waiting)) !== 0;
-}
-
-async function ensureSnapshot(api: VolumeApi, { volume, exportId }: Formatting): Promise<void> {
-  const take = async (): Promise<string> => {
-    const metadata = { [formattingKey]: exportId };
-    const snapshot = { name: formattingSnapshotName, volume_id: volume.id, force: true, metadata };
-    return Object(await api.send('POST', 'snapshots', { snapshot })).snapshot.id;
-  };
-  const all = await api.list('snapshot', { volume_id: volume.id });
-  const id = all.find(({ metadata }) => metadata[formattingKey] === exportId)?.id ?? (await take());
-  const { status } = await api.getSettled('snapshot', id);
-  if (status === 'available') return;
-  await api.delete('snapshot', id);
-  throw operationFailed(`The snapshot ${id} before formatting could not be taken`);
 }

@@ -5,11 +5,12 @@ import type { Clock } from '#common';
 import { Failure } from '#common/failure';
 import { ExportDevice } from '#common/mounts/export-device';
 import { growFileSystem } from '#common/mounts/file-system';
-import { isId } from '#common/volume-client/volume-api';
+import { isId, type VolumeApi } from '#common/volume-client/volume-api';
 import { oneAtATime } from '../one-at-a-time.ts';
 import {
   type CapacityRange,
   type OfVolume,
+  type Pairs,
   required,
   supported,
   type VolumeCapability,
@@ -17,7 +18,13 @@ import {
 import type { Calls } from '../protocol/serve.ts';
 import { clearDefect, findDefect } from './defects.ts';
 import { mountAt, mountsOf, pathIn } from './mount-table.ts';
-import { type NodeParts, type Staged, stageVolume, unstageVolume } from './staging.ts';
+import {
+  type NodeParts,
+  notPublished,
+  type Staged,
+  stageVolume,
+  unstageVolume,
+} from './staging.ts';
 import { bindTarget, removeTarget } from './targets.ts';
 
 type AtPath = OfVolume & { readonly path: string };
@@ -38,7 +45,12 @@ const capabilities = [
   'SINGLE_NODE_MULTI_WRITER',
 ];
 
-export function nodeService(parts: NodeParts, clock: Clock): Calls {
+export interface NodeService extends Omit<NodeParts, 'api'> {
+  /** Logs in with a publication's credential. Undefined if there is none. */
+  apiFor(publishContext: Pairs): VolumeApi | undefined;
+}
+
+export function nodeService(parts: NodeService, clock: Clock): Calls {
   const deviceOf = (volumeId: string) =>
     new ExportDevice(join(stateRoot, `${volumeId}-${parts.nodeId.slice(-12)}`), clock);
   const alone = oneAtATime((id) => (isId(id) ? deviceOf(id).whyWaiting : undefined));
@@ -53,9 +65,12 @@ export function nodeService(parts: NodeParts, clock: Clock): Calls {
   return {
     NodeGetCapabilities: () => ({ capabilities: capabilities.map((type) => ({ rpc: { type } })) }),
     NodeGetInfo: () => ({ nodeId: parts.nodeId }),
-    NodeStageVolume: (request: NodeStage) => {
+    NodeStageVolume: (request: NodeStage & { readonly publishContext: Pairs }) => {
       const capability = supported(request.volumeCapability);
-      return alone(request.volumeId, () => stageVolume(parts, stagingOf(request), capability));
+      const staged = stagingOf(request);
+      const api = parts.apiFor(request.publishContext);
+      if (api === undefined) throw notPublished(request.volumeId);
+      return alone(request.volumeId, () => stageVolume({ ...parts, api }, staged, capability));
     },
     NodeUnstageVolume: (request: AtPath) =>
       alone(request.volumeId, () => unstageVolume(stagedAt(request, 'staging_target_path'))),

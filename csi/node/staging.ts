@@ -1,6 +1,7 @@
 /**
  * Connects a node to a volume.
- *   1. Asks the API for this node's export, and attaches it as a device.
+ *   1. Takes the volume and attaches it as a device, unless it has a device with the present secret.
+ *      That cuts off any other machine that has staged it under this node's name.
  *   2. Formats a volume that was never used and holds no data, unless it is a raw device.
  *   3. Records that the volume was used.
  *   4. Checks and mounts its file system, and grows that to the volume's size.
@@ -12,6 +13,7 @@ import { Failure, isFailure } from '#common/failure';
 import type { ExportDevice } from '#common/mounts/export-device';
 import { checkFileSystem, growFileSystem, mountFileSystem } from '#common/mounts/file-system';
 import type { VolumeApi } from '#common/volume-client/volume-api';
+import { nodeLabelOf } from '../node-id.ts';
 import { type FileSystemType, fileSystems, type VolumeCapability } from '../protocol/requests.ts';
 import { usedKey } from '../volume-marks.ts';
 import { noteDefect } from './defects.ts';
@@ -84,22 +86,28 @@ export const occupied = (path: string) =>
 /** Returns the ID of the export. */
 async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<string> {
   const { volumeId, device } = staged;
-  const own = (await api.exportsOf(volumeId)).find(({ name }) => name === nodeId);
-  if (own?.connection?.protocol !== 'nbd') {
-    const message = `Volume ${volumeId} is not published on this node. ${own?.problem ?? 'Delete the pod, so that it is scheduled again'}`;
-    throw new Failure('conflict', 'not-published', message);
-  }
-  const source = { ...(await api.addressOf(own)), readOnly: false };
-  try {
-    await device.attach(source);
-  } catch (error) {
-    if (!isFailure(error) || error.code !== 'mount-busy') throw error;
+  const own = await api.findExport(volumeId, nodeId);
+  if (own === undefined) throw notPublished(volumeId);
+  if (device.path !== undefined) {
+    const present = { ...(await api.addressOf(own)), readOnly: false };
+    if (device.serves(present)) {
+      device.readdress(present);
+      return own.id;
+    }
     // The volume was taken from this node, and has returned.
     await unstageVolume(staged);
-    await device.attach(source);
   }
+  const address = await api.take(volumeId, nodeId, { host: nodeLabelOf(nodeId) });
+  await device.attach({ ...address, readOnly: false });
   return own.id;
 }
+
+export const notPublished = (volumeId: string) =>
+  new Failure(
+    'conflict',
+    'not-published',
+    `Volume ${volumeId} is not published on this node. Scale its workload to zero and back, so that Kubernetes attaches it again`,
+  );
 
 /** It needs no API, so a node that has lost a volume can always let go of it. */
 export async function unstageVolume({ volumeId, device, path }: Staged): Promise<void> {

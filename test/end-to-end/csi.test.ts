@@ -8,7 +8,9 @@ import { basename, join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import Type from 'typebox';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
+import { authOf } from '#common/volume-client/application-credentials';
 import { dataFolder } from '#membership/folder/data-folder';
 import { adminCredentials } from '../../cli/servers/credentials.ts';
 import { Session } from '../../cli/servers/session.ts';
@@ -36,14 +38,13 @@ beforeAll(async () => {
   cloud = await TestCloud.start('csi', settings, ['--only', 'storage']);
   const openrc = join(cloud.data, '../openrc');
   await cloud.pileus(['user', 'create', 'k8s', '--project', 'k8s', '--openrc', openrc]);
-  const on = (name: string) =>
-    new CsiDriver({
-      folder: join(cloud.data, '..', name),
-      openrc,
-      options: ['--node', name],
-      prefix: contained,
-    });
-  [a, b] = [on('a'), on('b')];
+  const on = (name: string) => ({
+    folder: join(cloud.data, '..', name),
+    options: ['--node', name],
+    prefix: contained,
+  });
+  a = new CsiDriver({ ...on('a'), openrc });
+  b = new CsiDriver({ ...on('b'), controller: a });
   await Promise.all([a.start(), b.start()]);
 });
 
@@ -214,6 +215,55 @@ test('publishing on another node cuts off the first, and the volume can return',
   expect(fs.readFileSync(seen(await a.mount(volumeId), 'file'), 'utf8')).toBe('third');
 });
 
+test("a node's credential opens only its own volume, until that is unpublished", async () => {
+  const id = await publishedVolume('own');
+  const { identityUrl = '', id: login = '', secret = '' } = a.publishContexts.get(id) ?? {};
+  const logIn = () => Session.open({ identityUrl, auth: authOf({ id: login, secret }) });
+  const session = await logIn();
+  await session.send('GET', `volumev3/volumes/${id}`);
+  for (const path of [volumeId, `${volumeId}/exports`, `${id}/exports`, 'detail'])
+    await expect(session.send('GET', `volumev3/volumes/${path}`)).rejects.toThrow(
+      withCode('http-401'),
+    );
+  await expect(b.mount(id)).rejects.toMatchObject(
+    refusal(status.FAILED_PRECONDITION, 'not published'),
+  );
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await expect(logIn()).rejects.toThrow(withCode('login-failed'));
+  await a.call('DeleteVolume', { volumeId: id });
+});
+
+test('of two machines with one name and one publication, only the later can write', async () => {
+  const id = await publishedVolume('twins');
+  const first = await a.mount(id);
+  write(seen(first, 'file'), 'first');
+  await a.publish(id);
+  write(seen(await a.mount(id), 'file'), 'repeated');
+  const ownState = ['sh', '-ec', 'mount --bind "$0" /run/pileus-csi; exec "$@"'];
+  const folder = join(cloud.data, '../twin');
+  const prefix = ['nsenter', ...entry, 'unshare', '--mount', ...ownState, folder];
+  const twin = new CsiDriver({ folder, options: ['--node', 'a'], prefix });
+  await twin.start();
+  try {
+    twin.publishContexts.set(id, a.publishContexts.get(id) ?? {});
+    await twin.mount(id);
+    const late = await run('dd', [
+      'if=/dev/zero',
+      `of=${seen(first, 'file')}`,
+      'count=1',
+      'conv=fsync',
+    ]);
+    expect(late.stderr).toContain('Input/output error');
+  } finally {
+    await twin.unmount(id).finally(() => twin.kill());
+  }
+  await a.unmount(id);
+  expect(fs.readFileSync(seen(await a.mount(id), 'file'), 'utf8')).toBe('repeated');
+  await a.unmount(id);
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await a.call('DeleteVolume', { volumeId: id });
+});
+
 test('a volume for one pod is published again to that pod, and to no other', async () => {
   const id = await publishedVolume('single');
   const volumeCapability = { ...asFileSystem(), accessMode: { mode: 'SINGLE_NODE_SINGLE_WRITER' } };
@@ -307,9 +357,12 @@ test('a formatting that keeps failing takes no further snapshots, and a renamed 
 
 test('a partition table is not taken for an unfinished file system', async () => {
   const table = String.raw`printf '\125\252' | dd of=$0 bs=1 seek=510 conv=fsync`;
-  await expect(b.mount(await interrupted('partitioned', table))).rejects.toMatchObject(
+  const id = await interrupted('partitioned', table);
+  await expect(b.mount(id)).rejects.toMatchObject(
     refusal(status.FAILED_PRECONDITION, 'partition table'),
   );
+  await a.call('ControllerUnpublishVolume', { volumeId: id });
+  await a.call('DeleteVolume', { volumeId: id });
 });
 
 test("a volume is deleted with its scheduled snapshots, and never with a user's", async () => {

@@ -11,7 +11,9 @@ import { launcher } from './cloud.ts';
 export interface DriverPlan {
   /** For its socket, its log and its mount points. */
   readonly folder: string;
-  readonly openrc: string;
+  /** A node without one has a `controller`. */
+  readonly openrc?: string;
+  readonly controller?: CsiDriver;
   readonly options: readonly string[];
   /** The command that runs it on another machine. */
   readonly prefix?: readonly string[];
@@ -39,6 +41,8 @@ export async function callDriver(socket: string, name: string, request: object =
 
 export class CsiDriver {
   readonly socket: string;
+  /** By volume, as Kubernetes keeps them. */
+  readonly publishContexts = new Map<string, Record<string, string>>();
   private readonly plan: DriverPlan;
   private child: ChildProcess | undefined;
 
@@ -49,7 +53,7 @@ export class CsiDriver {
   }
 
   async start(): Promise<void> {
-    const { folder, openrc, options, prefix = [] } = this.plan;
+    const { folder, openrc = '/dev/null', options, prefix = [] } = this.plan;
     const script = ['sh', '-c', '. "$0" && exec "$@"', openrc];
     const [program = '', ...args] = [
       ...prefix,
@@ -96,13 +100,17 @@ export class CsiDriver {
   /** Gives the volume to this node. */
   async publish(volumeId: string): Promise<void> {
     const { nodeId } = await this.call('NodeGetInfo');
-    await this.call('ControllerPublishVolume', { volumeId, nodeId, volumeCapability: asBlock });
+    const { controller = this } = this.plan;
+    const request = { volumeId, nodeId, volumeCapability: asBlock };
+    const { publishContext } = await controller.call('ControllerPublishVolume', request);
+    this.publishContexts.set(volumeId, publishContext);
   }
 
   /** Returns the pod's path. */
   async mount(volumeId: string, volumeCapability: object = asFileSystem()): Promise<string> {
     const request = { volumeId, volumeCapability, ...this.pathsOf(volumeId) };
-    await this.call('NodeStageVolume', request);
+    const publishContext = this.publishContexts.get(volumeId);
+    await this.call('NodeStageVolume', { ...request, publishContext });
     await this.call('NodePublishVolume', request);
     return request.targetPath;
   }

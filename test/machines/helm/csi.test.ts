@@ -11,7 +11,6 @@ import { until } from '#common/testing/until';
 import { version } from '#membership/version';
 import { scriptOf } from '../../conformance/guides/guide-script.ts';
 import { root } from '../../support/cloud.ts';
-import { asBlock, callDriver } from '../../support/csi-driver.ts';
 import { kubernetesNode, timeoutMs } from './kubernetes-node.ts';
 import { buildSidecar, importSidecars } from './sidecars.ts';
 
@@ -42,28 +41,8 @@ const claim = (name: string, spec: object) =>
     },
   });
 
-const socket = join(node.folder, 'lib/kubelet/plugins/csi.pileus/csi.sock');
 const field = (resource: string, path: string) =>
   sh(`kubectl get ${resource} -o jsonpath='${path}'`);
-const published: string[] = [];
-
-/** What the attacher does for a claim of a new pod. */
-async function attach(name: string): Promise<void> {
-  const nonEmpty = (text: string) => text !== '';
-  const volume = await until(() => field(`pvc/${name}`, '{.spec.volumeName}'), nonEmpty, patiently);
-  const ofVolume = `{.items[?(@.spec.source.persistentVolumeName=="${volume}")].metadata.name}`;
-  const attachment = await until(() => field('volumeattachments', ofVolume), nonEmpty, patiently);
-  const volumeId = await field(`pv/${volume}`, '{.spec.csi.volumeHandle}');
-  const nodeId = await until(() => field('csinode/node', '{.spec.drivers[0].nodeID}'), patiently);
-  await callDriver(socket, 'ControllerPublishVolume', {
-    volumeId,
-    nodeId,
-    volumeCapability: asBlock,
-  });
-  published.push(volumeId);
-  await sh(`kubectl patch volumeattachment ${attachment} --subresource status --type merge \\
-    --patch '{"status": {"attached": true}}'`);
-}
 
 /** It has each claim at the path of its name. That of `raw` is a device. */
 async function startPod(name: string, claims: readonly string[]): Promise<void> {
@@ -87,7 +66,6 @@ async function startPod(name: string, claims: readonly string[]): Promise<void> 
       volumes: claims.map((one) => ({ name: one, persistentVolumeClaim: { claimName: one } })),
     },
   });
-  for (const one of claims) await attach(one);
   await sh(`kubectl wait --for condition=Ready --timeout 10m pod/${name}`);
 }
 
@@ -160,8 +138,6 @@ test('deleting the pods and claims leaves no volume, device or daemon', async ()
   await sh('kubectl delete pod first second');
   const isEmpty = (text: string) => text === '';
   await until(() => field('volumeattachments', '{.items[*].kind}'), isEmpty, patiently);
-  for (const volumeId of published)
-    await callDriver(socket, 'ControllerUnpublishVolume', { volumeId });
   await sh('kubectl delete vs,pvc --all');
   await until(() => field('pv', '{.items[*].kind}'), isEmpty, patiently);
   expect(await sh('./pileus volume list --project k8s --json')).not.toContain('pvc-');

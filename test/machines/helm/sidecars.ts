@@ -1,7 +1,4 @@
-/**
- * Kubernetes' CSI sidecars, built from their Go modules and imported under the chart's names. The
- * attacher's releases are not Go modules, so its container idles, and the test makes its calls.
- */
+/** Kubernetes' CSI sidecars, built from their Go modules and imported under the chart's names. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
@@ -32,8 +29,7 @@ export function buildSidecar(name: string): Promise<string> {
 
 export async function importSidecars(node: ReturnType<typeof kubernetesNode>): Promise<void> {
   const images = 'ctr --namespace k8s.io images';
-  await node.must('sh', '-c', `${images} tag localhost/sandbox:1 ${sidecars.attacher}`);
-  for (const name of ['provisioner', 'resizer', 'snapshotter'] as const) {
+  for (const name of Object.keys(sidecars)) {
     const program = join(await buildSidecar(name), `csi-${name}`);
     const [repository, tag] = sidecars[name].split(':');
     const script = `umoci init --layout ${name}; umoci new --image ${name}:${tag}

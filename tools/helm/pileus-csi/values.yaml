@@ -10,7 +10,8 @@ image:
 openrc: ""
 # The CA of a cloud with TLS: --set-file ca=data/ca.pem
 ca: ""
-# In place of both: a Secret with the keys `openrc` and, optionally, `ca.pem`.
+# In place of both: a Secret with the keys `openrc` and, optionally, `ca.pem`. Without a
+# connection to the cluster, as with Argo CD, also give `ca`.
 existingSecret: ""
 
 # By name. Set one to null to omit it.

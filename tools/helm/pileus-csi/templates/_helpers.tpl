@@ -35,14 +35,13 @@ command:
   - sh
   - -ec
   - |
-    . /etc/pileus-csi/openrc
+    [ ! -e /etc/pileus-csi/openrc ] || . /etc/pileus-csi/openrc
     unset OS_CACERT PILEUS_DATA
     [ ! -s /etc/pileus-csi/ca.pem ] || export OS_CACERT=/etc/pileus-csi/ca.pem
     exec /usr/lib/pileus/pileus csi "$@"
   - sh
 {{- end -}}
 
-{{- define "csi.login" -}}
-name: login
-secret: { secretName: {{ .Values.existingSecret | default "pileus-csi" | quote }} }
+{{- define "csi.secret" -}}
+{{ .Values.existingSecret | default "pileus-csi" | quote }}
 {{- end -}}

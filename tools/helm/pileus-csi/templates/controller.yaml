@@ -53,4 +53,4 @@ spec:
         {{- end }}
       volumes:
         - { name: socket, emptyDir: {} }
-        - {{- include "csi.login" . | nindent 10 }}
+        - { name: login, secret: { secretName: {{ include "csi.secret" . }} } }

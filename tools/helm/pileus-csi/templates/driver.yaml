@@ -6,6 +6,18 @@ metadata:
 spec:
   attachRequired: true
   fsGroupPolicy: File
+{{- $ca := .Values.ca }}
+{{- if and .Values.existingSecret (not $ca) }}
+{{- $ca = dig "data" "ca.pem" "" (lookup "v1" "Secret" .Release.Namespace .Values.existingSecret) | b64dec }}
+{{- end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: pileus-csi
+  labels: {{- include "csi.labels" . | nindent 4 }}
+data:
+  ca.pem: {{ quote $ca }}
 {{- if not .Values.existingSecret }}
 ---
 apiVersion: v1

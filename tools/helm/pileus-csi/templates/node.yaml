@@ -44,11 +44,12 @@ spec:
             - { name: mount-options, mountPath: /run/mount }
             - { name: devices, mountPath: /dev }
             - { name: cgroups, mountPath: /sys/fs/cgroup }
-            - { name: login, mountPath: /etc/pileus-csi, readOnly: true }
+            - { name: ca, mountPath: /etc/pileus-csi, readOnly: true }
       volumes:
         - { name: kubelet, hostPath: { path: {{ $kubelet }}, type: Directory } }
         - { name: state, hostPath: { path: /run/pileus-csi, type: DirectoryOrCreate } }
         - { name: mount-options, hostPath: { path: /run/mount, type: DirectoryOrCreate } }
         - { name: devices, hostPath: { path: /dev } }
         - { name: cgroups, hostPath: { path: /sys/fs/cgroup } }
-        - {{- include "csi.login" . | nindent 10 }}
+        # A kubelet may read every Secret that its pods name, so the login's is not named here.
+        - { name: ca, configMap: { name: pileus-csi } }
