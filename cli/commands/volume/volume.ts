@@ -19,6 +19,7 @@ import {
   print,
   sizeArgument,
 } from '../options.ts';
+import { libvirtCommands } from './libvirt/libvirt-commands.ts';
 import { mountCommands } from './mount/mount-commands.ts';
 import { printDeleted, printDeletedVolumes, printVolume, printVolumes } from './print-volume.ts';
 import { ensureProject, isRemote, volumeCall } from './volume-call.ts';
@@ -58,6 +59,7 @@ export function volumeCommand(): Command {
     deleteCommand(),
     undeleteCommand(),
     ...mountCommands(),
+    ...libvirtCommands(),
     ...volumePointCommands(),
   ]).addHelpText('after', examples);
 }

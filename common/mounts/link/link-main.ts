@@ -5,12 +5,13 @@
 import { createServer } from 'node:net';
 import { systemClock as clock } from '../../clock.ts';
 import { assert, messageOf } from '../../failure.ts';
+import { command } from '../../nbd/protocol.ts';
 import { systemNet as net } from '../../net.ts';
 import { returnFreeMemory } from '../../system/free-memory.ts';
 import { watchIdleMemory } from '../../system/idle-memory.ts';
 import { ExportDevice } from '../export-device.ts';
 import { growFileSystem } from '../file-system.ts';
-import { Link, type LinkStatus } from './link.ts';
+import { Link, type LinkRequest, type LinkStatus } from './link.ts';
 import { LinkFiles } from './link-files.ts';
 import { serveLocally } from './local-export.ts';
 
@@ -23,6 +24,7 @@ const first = files.source;
 assert(first !== undefined, 'a link has a source');
 const { readOnly, growsAt, isSizeExact = readOnly } = first;
 let knownBytes = 0;
+let held: LinkRequest[] | undefined = first.holdsWrites ? [] : undefined;
 let growing = Promise.resolve();
 
 // The first call loads koffi.
@@ -32,16 +34,28 @@ const link = new Link({ net, clock, source: () => files.source ?? first, onStatu
 // The socket's path may be too long to bind, and the status must not appear before it listens.
 process.chdir(folder);
 await net.listenPrivately(
-  createServer((socket) => serveLocally(socket, link, isSizeExact ? knownBytes : growableBytes)),
+  createServer((socket) =>
+    serveLocally(socket, { flags: link.flags, submit }, isSizeExact ? knownBytes : growableBytes),
+  ),
   'link',
 );
 process.on('SIGHUP', () => link.reconnect());
+process.on('SIGUSR2', () => {
+  for (const request of held ?? []) link.submit(request);
+  held = undefined;
+});
 if (!(await link.open())) process.exit(1);
 const running = link.run();
 process.once('SIGTERM', () => {
   link.close();
   void running.then(() => process.exit(0));
 });
+
+function submit(request: LinkRequest): void {
+  const type = request.header.readUInt16BE(6);
+  if (held === undefined || type === command.read || type === command.flush) link.submit(request);
+  else held.push(request);
+}
 
 function onStatus(status: LinkStatus): void {
   const hasGrown = knownBytes > 0 && status.sizeBytes > knownBytes;

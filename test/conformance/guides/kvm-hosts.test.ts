@@ -10,7 +10,12 @@ import { removeTargets } from '../hypervisors/initiator.ts';
 import { Libvirtd } from '../hypervisors/libvirtd.ts';
 import { scriptOf } from './guide-script.ts';
 
-const before = `virsh create /dev/stdin --paused <<<"$guest"; virsh define /dev/stdin <<<"$guest"`;
+/** The host has the `openrc`, and not the data folder that it names. */
+const before = `. data/openrc; PILEUS_DATA=$PWD/elsewhere
+virsh create /dev/stdin --paused <<<"$guest"; virsh define /dev/stdin <<<"$guest"
+mkdir -p /var/lib/libvirt/images; qemu-img create -f qcow2 /var/lib/libvirt/images/web.qcow2 8M
+sed 's/guest1/web/; s|<uuid>.*</uuid>||' <<<"$guest" | virsh define /dev/stdin
+virsh attach-disk web /var/lib/libvirt/images/web.qcow2 vda --subdriver qcow2 --config`;
 const guest = `<domain type='qemu'><name>guest1</name><uuid>${'1'.repeat(32)}</uuid>
   <memory unit='MiB'>64</memory><os><type>hvm</type></os><features><acpi/></features><devices/></domain>`;
 
@@ -35,6 +40,7 @@ test('user/kvm-hosts.md', async () => {
   fs.symlinkSync(launcher, join(cwd, 'pileus'));
   const script = [`guest="${guest}"`, before, scriptOf('user/kvm-hosts.md'), after];
   const output = await libvirt.sh(script.join('\n'), cwd);
+  expect(output).toContain('web-data is vdb of web.');
   expect(output).toContain('attached: 3');
   expect(output).toContain('started: 3');
   expect(output.match(/^pileus-\w{8}: .*(nbd|iscsi)/gm)).toHaveLength(4);

@@ -1,6 +1,7 @@
 /** A private libvirtd, with its configuration and state in a separate mount namespace. */
 
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +20,7 @@ namespaces = []
  * root can open /dev/kvm.
  */
 const script = `
-for path in /etc/libvirt /run/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt /etc/pki/qemu; do
+for path in /etc/libvirt /run/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt /etc/pki/qemu /etc/apparmor.d; do
   mkdir -p $path "$0$path"
   mount --bind "$0$path" $path
 done
@@ -27,6 +28,8 @@ for file in passwd group; do
   sed -E 's/^no(body|group):/libvirt-qemu:/' /etc/$file >"$0/$file"
   mount --bind "$0/$file" /etc/$file
 done
+{ cat /etc/hosts; echo "127.0.1.1 $(hostname)"; } >"$0/hosts"
+mount --bind "$0/hosts" /etc/hosts
 install -m 0 /dev/null "$0/no-kvm"
 [ ! -e /dev/kvm ] || mount --bind "$0/no-kvm" /dev/kvm
 cp "$0"/*.conf /etc/libvirt/
@@ -41,15 +44,24 @@ export class Libvirtd {
   private pid = 0;
   private end: () => Promise<unknown> = async () => undefined;
 
+  private readonly machine: { readonly enter: readonly string[] } | undefined;
+  private readonly hostUuid = randomUUID();
+
+  /** It runs on this machine, unless it is given a simulated one. */
+  constructor(machine?: { readonly enter: readonly string[] }) {
+    this.machine = machine;
+  }
+
   async start(): Promise<this> {
     fs.chmodSync(this.folder, 0o711);
     fs.writeFileSync(join(this.folder, 'qemu.conf'), qemuConf);
     fs.writeFileSync(
       join(this.folder, 'libvirtd.conf'),
-      'auth_unix_rw = "none"\nauth_unix_ro = "none"\nunix_sock_rw_perms = "0700"\n',
+      `auth_unix_rw = "none"\nauth_unix_ro = "none"\nunix_sock_rw_perms = "0700"\nhost_uuid = "${this.hostUuid}"\n`,
     );
     fs.rmSync(this.socket, { force: true });
-    const child = spawn('unshare', ['--mount', 'sh', '-ec', script, this.folder], {
+    const command = ['unshare', '--mount', 'sh', '-ec', script, this.folder];
+    const child = spawn('nsenter', [...(this.machine?.enter ?? []), ...command], {
       stdio: 'ignore',
     });
     const exited = once(child, 'exit');
@@ -69,7 +81,7 @@ export class Libvirtd {
 
   /** Runs commands as the host's administrator would, with this libvirtd as the default. */
   sh(commands: string, cwd = this.folder): Promise<string> {
-    const enter = [`--target=${this.pid}`, '--mount', `--wd=${cwd}`];
+    const enter = [`--target=${this.pid}`, '--mount', '--net', '--uts', `--wd=${cwd}`];
     return runOk('nsenter', [...enter, 'bash', '-eo', 'pipefail', '-c', commands]);
   }
 

@@ -1,4 +1,4 @@
-/** A plain libvirt guest that runs SQLite on its disks, and has open-iscsi and nbd-client. */
+/** A plain libvirt guest that runs SQLite on its disks, and has initiators and an agent. */
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { librariesOf, makeFileSystem } from '../../cluster/database/database-disks.ts';
@@ -8,7 +8,7 @@ import { root, runOk } from '../../support/cloud.ts';
 const builder = join(root, 'tools/guest-image');
 const modules = [
   ...['failover', 'net_failover', 'virtio_net', 'nbd', 'scsi_common', 'scsi_mod', 'sd_mod'],
-  ...['scsi_transport_iscsi', 'libiscsi', 'libiscsi_tcp', 'iscsi_tcp'],
+  ...['scsi_transport_iscsi', 'libiscsi', 'libiscsi_tcp', 'iscsi_tcp', 'virtio_console'],
 ];
 
 export interface LedgerGuest {
@@ -25,13 +25,10 @@ export async function startLedgerGuest(
   { job, devices, extensions }: LedgerGuest,
 ): Promise<() => string> {
   const path = (name: string) => join(libvirt.folder, name);
-  await runOk(join(builder, 'build.sh'), ['--boot', libvirt.folder]);
-  await makeRootDisk(libvirt.folder, job);
-  const domain = `<domain type='qemu'><name>ledgers</name><memory unit='MiB'>192</memory>
-    <os><type>hvm</type><kernel>${path('vmlinuz')}</kernel><initrd>${path('initrd.gz')}</initrd>
-      <cmdline>console=ttyS0 quiet tsc=unstable no_timer_check</cmdline></os>
+  const { os, rootDisk } = await makeBootFiles(libvirt.folder, job);
+  const domain = `<domain type='qemu'><name>ledgers</name><memory unit='MiB'>192</memory>${os}
     <devices>
-      <disk type='file'><source file='${path('root.raw')}'/><target dev='vda' bus='virtio'/></disk>
+      <disk type='file'><source file='${rootDisk}'/><target dev='vda' bus='virtio'/></disk>
       ${devices}
       <interface type='user'><model type='virtio'/></interface>
       <serial type='file'><source path='${path('console')}'/></serial>
@@ -41,6 +38,15 @@ export async function startLedgerGuest(
   return () => fs.readFileSync(path('console'), 'utf8');
 }
 
+/** Returns the guest's `<os>` element, and the file of its root disk. */
+export async function makeBootFiles(folder: string, job: string) {
+  await runOk(join(builder, 'build.sh'), ['--boot', folder]);
+  await makeRootDisk(folder, job);
+  const os = `<os><type>hvm</type><kernel>${folder}/vmlinuz</kernel><initrd>${folder}/initrd.gz</initrd>
+    <cmdline>console=ttyS0 quiet tsc=unstable no_timer_check</cmdline></os>`;
+  return { os, rootDisk: join(folder, 'root.raw') };
+}
+
 async function makeRootDisk(folder: string, job: string): Promise<void> {
   const tree = join(folder, 'root');
   const put = (from: string, to: string) => {
@@ -48,7 +54,7 @@ async function makeRootDisk(folder: string, job: string): Promise<void> {
     fs.cpSync(fs.realpathSync(from), join(tree, to));
   };
   const unpacked = await unpackInitiators(folder);
-  const initiators = fs.globSync(`${unpacked}/**/sbin/{iscsid,iscsiadm,nbd-client}`);
+  const initiators = fs.globSync(`${unpacked}/**/sbin/{iscsid,iscsiadm,nbd-client,qemu-ga}`);
   const programs = ['/usr/bin/sqlite3', ...initiators];
   const LD_LIBRARY_PATH = fs.globSync(`${unpacked}/{,usr/}lib/x86_64-linux-gnu`).join(':');
   for (const path of librariesOf(programs, { ...process.env, LD_LIBRARY_PATH }))
@@ -75,10 +81,10 @@ async function makeRootDisk(folder: string, job: string): Promise<void> {
   makeFileSystem(tree, join(folder, 'root.raw'), { mebibytes: 64, label: 'pileus-root' });
 }
 
-/** They are not installed, because open-iscsi would bring services onto this machine. */
+/** They are not installed, because they would bring services onto this machine. */
 async function unpackInitiators(folder: string): Promise<string> {
   const script = `apt-get -qq -o APT::Sandbox::User=root download nbd-client libnl-3-200 libnl-genl-3-200 \\
-      open-iscsi libopeniscsiusr '~n^libisns0'
+      qemu-guest-agent open-iscsi libopeniscsiusr '~n^libisns0'
     for file in *.deb; do dpkg-deb -x "$file" initiators; done`;
   await runOk('sh', ['-ec', script], { cwd: folder });
   return join(folder, 'initiators');

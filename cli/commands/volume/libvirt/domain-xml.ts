@@ -1,9 +1,49 @@
-/** The volumes in a guest's XML, as libvirt prints it: one element on each line. */
+/** The volumes in a guest's XML. libvirt prints it in one form, with an element on each line. */
+import { join } from 'node:path';
 
-const disksIn = (xml: string): string[] => xml.match(/^ *<disk .*?<\/disk>\n/gms) ?? [];
+/** The same on every host, so a guest's XML is too. It has a folder for each volume in use. */
+export const linksRoot = '/run/pileus-libvirt';
 
-/** An export's name begins with its volume's ID. */
-export const volumesIn = (xml: string): string[] =>
-  disksIn(xml).flatMap(
-    (disk) => /protocol='nbd' name='([0-9a-f-]{32,36})[.']/.exec(disk)?.[1] ?? [],
-  );
+export interface GuestDisk {
+  /** The whole element. */
+  readonly xml: string;
+  /** Such as `vdb`. */
+  readonly target: string;
+  /** Its volume, if the hook serves it. */
+  readonly plugged: string | undefined;
+  /** Its volume, if it names a plain NBD export. */
+  readonly exported: string | undefined;
+}
+
+const volumeId = '([0-9a-f-]{32,36})';
+const pluggedPattern = new RegExp(`socket='${linksRoot}/${volumeId}/link'`);
+const exportedPattern = new RegExp(`protocol='nbd' name='${volumeId}[.']`);
+
+export const disksIn = (domain: string): GuestDisk[] =>
+  (domain.match(/^ {4}<disk .*?^ {4}<\/disk>\n/gms) ?? []).map((xml) => ({
+    xml,
+    target: /<target dev='([^']*)'/.exec(xml)?.[1] ?? '',
+    plugged: pluggedPattern.exec(xml)?.[1],
+    exported: exportedPattern.exec(xml)?.[1],
+  }));
+
+/** What the guest sees of a disk, and so keeps when another takes its place. */
+const keptPattern = /^ {6}<(?:target|boot|address|serial|wwn|blockio|geometry)\b.*/gm;
+
+/** An I/O error pauses the guest, so that its file systems stay writable. */
+export function diskElement(
+  volume: string,
+  place: { readonly target: string } | GuestDisk,
+): string {
+  const seen =
+    'xml' in place
+      ? (place.xml.match(keptPattern) ?? [])
+      : [`<target dev='${place.target}' bus='virtio'/>`, `<serial>${volume.slice(0, 20)}</serial>`];
+  return [
+    "<disk type='network' device='disk'>",
+    "<driver name='qemu' type='raw' cache='none' discard='unmap' error_policy='stop'/>",
+    `<source protocol='nbd'><host transport='unix' socket='${join(linksRoot, volume, 'link')}'/></source>`,
+    ...seen,
+    '</disk>\n',
+  ].join('\n');
+}

@@ -1,0 +1,77 @@
+/**
+ * What libvirt's events do to a guest's volumes. It must not call libvirt, nor print anything.
+ *   - `migrate`: notes that the next `prepare` is that of an incoming migration.
+ *   - `prepare`: takes them, and starts their links. A migration takes them beside their holder.
+ *   - `started`: lets an incoming guest write to the volumes that it shares, and ends any other.
+ *     libvirt also sends `migrate` when it only copies a definition.
+ *   - `release`: stops the links, and gives the volumes back. It follows a failed start too.
+ */
+import * as fs from 'node:fs';
+import { uptime } from 'node:os';
+import { join } from 'node:path';
+import { Failure, ifThere, isFailure, retry, systemClock } from '#common';
+import { disksIn, linksRoot } from './domain-xml.ts';
+import { GuestVolume, withRemedy } from './guest-volume.ts';
+import { type Host, openHost } from './host-login.ts';
+
+/** libvirt sends `migrate` and `prepare` within one call. */
+const migrationSecondsMax = 30;
+/** About two minutes, for a cloud that boots together with this host. */
+const patience = { clock: systemClock, firstMs: 1_000, maxMs: 10_000, attemptsMax: 20 };
+
+const markerOf = (guest: string) => join(linksRoot, `${guest}.migration`);
+
+export async function runHook(guest: string, event: string, xml: string): Promise<void> {
+  const volumes = disksIn(xml).flatMap(({ plugged }) => (plugged ? new GuestVolume(plugged) : []));
+  if (event === 'migrate') {
+    fs.mkdirSync(linksRoot, { recursive: true });
+    fs.writeFileSync(markerOf(guest), String(uptime()));
+  } else if (event === 'prepare') await prepare(guest, volumes);
+  else if (event === 'started') confirmMigration(guest, volumes);
+  else if (event === 'release') await release(guest);
+}
+
+async function prepare(guest: string, volumes: readonly GuestVolume[]): Promise<void> {
+  const announced = ifThere(() => fs.readFileSync(markerOf(guest), 'utf8'));
+  fs.rmSync(markerOf(guest), { force: true });
+  const isMigration = uptime() - Number(announced) < migrationSecondsMax;
+  const isRetryable = (error: unknown) =>
+    !isMigration && (isFailure(error, 'unreachable') || isFailure(error, 'busy'));
+  const host = await retry({ ...patience, isRetryable }, openHost);
+  if (!isMigration) for (const volume of volumes) await refuseRunningElsewhere(host, volume);
+  for (const volume of volumes)
+    await retry({ ...patience, isRetryable }, () =>
+      volume.start(host, guest, { isMigration }),
+    ).catch((error: unknown) => {
+      throw withRemedy(error, volume.id);
+    });
+}
+
+/** The take decides. This keeps a start that will be refused from taking the guest's other disks. */
+async function refuseRunningElsewhere({ cloud, exportName }: Host, volume: GuestVolume) {
+  const { id, name, multiattach } = await cloud.get(volume.id);
+  const holders = multiattach ? [] : await cloud.api.holdersOf(id);
+  const other = holders.find(({ attachment, connected }) => connected && attachment !== exportName);
+  if (other === undefined) return;
+  const message = `The host ${other.host} has used volume ${name || id} since ${other.since}, and is connected. Stop or migrate its guest`;
+  throw withRemedy(new Failure('conflict', 'http-409', message), id);
+}
+
+function confirmMigration(guest: string, volumes: readonly GuestVolume[]): void {
+  if (!volumes.some(({ isShared }) => isShared)) return;
+  const pid = Number.parseInt(fs.readFileSync(`/run/libvirt/qemu/${guest}.pid`, 'utf8'), 10);
+  if (!fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').includes('-incoming')) {
+    const message = `Another host has the volumes of ${guest}, whose definition has just been migrated. Start it again`;
+    throw new Failure('conflict', 'volume-in-use', message);
+  }
+  for (const volume of volumes) volume.allowWrites();
+}
+
+/** Also those that were plugged into the running guest, or detached from it. */
+async function release(guest: string): Promise<void> {
+  const volumes = GuestVolume.all().filter((one) => one.guest === guest);
+  for (const volume of volumes) await volume.stop();
+  if (volumes.length === 0) return;
+  const host = await openHost();
+  for (const volume of volumes) await volume.giveBack(host);
+}
