@@ -90,10 +90,12 @@ const volumeExport = Type.Object({
 const holder = Type.Object({
   attachment: text,
   host: text,
+  kind: Type.Union([Type.Literal('taken'), Type.Literal('export'), Type.Literal('server')]),
   generation: Type.Number(),
-  since: text,
+  since: Type.Union([text, Type.Null()]),
   connected: Type.Boolean(),
 });
+const holding = Type.Object({ holders: Type.Array(holder), fenced: Type.Array(text) });
 
 export interface Take {
   /** For people. */
@@ -223,10 +225,10 @@ export class VolumeApi {
     return { uri: uriSeenFrom(identityUrl, uri), psk: `${psk_identity}:${psk_key}`, addresses };
   }
 
-  /** Returns the export's new address. Its earlier secrets never open the volume again. */
-  async take(volumeId: string, name: string, take: Take): Promise<ExportAddress> {
+  /** Returns the export with a new secret. Its earlier secrets never open the volume again. */
+  async take(volumeId: string, name: string, take: Take): Promise<VolumeExport> {
     const reply = await this.send('POST', `volumes/${volumeId}/exports/${name}/take`, { take });
-    return await this.addressOf(Value.Parse(volumeExport, Object(reply).export));
+    return Value.Parse(volumeExport, Object(reply).export);
   }
 
   /** With `generation`, only that take is ended. */
@@ -235,8 +237,13 @@ export class VolumeApi {
     await ifFound(this.send('POST', path, { release: { generation } }));
   }
 
-  holdersOf(volumeId: string) {
-    return this.get(`volumes/${volumeId}/holders`, 'holders', Type.Array(holder));
+  /** Who may write it, and the plain exports that may not. */
+  holdingOf(volumeId: string): Promise<Static<typeof holding>> {
+    return this.get(`volumes/${volumeId}/holders`, '', holding);
+  }
+
+  async holdersOf(volumeId: string): Promise<Static<typeof holder>[]> {
+    return (await this.holdingOf(volumeId)).holders;
   }
 
   /** When this returns, the export's clients can write no more. */

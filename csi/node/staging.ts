@@ -97,8 +97,8 @@ async function attach({ api, nodeId }: NodeParts, staged: Staged): Promise<strin
     // The volume was taken from this node, and has returned.
     await unstageVolume(staged);
   }
-  const address = await api.take(volumeId, nodeId, { host: nodeLabelOf(nodeId) });
-  await device.attach({ ...address, readOnly: false });
+  const taken = await api.take(volumeId, nodeId, { host: nodeLabelOf(nodeId) });
+  await device.attach({ ...(await api.addressOf(taken)), readOnly: false });
   return own.id;
 }
 

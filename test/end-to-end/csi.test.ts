@@ -233,33 +233,45 @@ test("a node's credential opens only its own volume, until that is unpublished",
   await a.call('DeleteVolume', { volumeId: id });
 });
 
+/** It has the node's name and publication, and neither its state nor a login. */
+async function twinOf(node: CsiDriver, volumeId: string, name: string): Promise<CsiDriver> {
+  const ownState = 'mount -t tmpfs run /run; ln -s $(mktemp -dp /run) /run/pileus-csi; exec "$@"';
+  const prefix = [
+    'nsenter',
+    ...entry,
+    'unshare',
+    '--mount',
+    '--propagation=slave',
+    'sh',
+    '-ec',
+    ownState,
+    'sh',
+  ];
+  const twin = new CsiDriver({
+    folder: join(cloud.data, '..', name),
+    options: ['--node', 'a'],
+    prefix,
+  });
+  twin.publishContexts.set(volumeId, node.publishContexts.get(volumeId) ?? {});
+  await twin.start();
+  return twin;
+}
+
 test('of two machines with one name and one publication, only the later can write', async () => {
   const id = await publishedVolume('twins');
-  const first = await a.mount(id);
-  write(seen(first, 'file'), 'first');
-  await a.publish(id);
-  write(seen(await a.mount(id), 'file'), 'repeated');
-  const ownState = ['sh', '-ec', 'mount --bind "$0" /run/pileus-csi; exec "$@"'];
-  const folder = join(cloud.data, '../twin');
-  const prefix = ['nsenter', ...entry, 'unshare', '--mount', ...ownState, folder];
-  const twin = new CsiDriver({ folder, options: ['--node', 'a'], prefix });
-  await twin.start();
+  const [first, second] = await Promise.all([twinOf(a, id, 'first'), twinOf(a, id, 'second')]);
   try {
-    twin.publishContexts.set(id, a.publishContexts.get(id) ?? {});
-    await twin.mount(id);
-    const late = await run('dd', [
-      'if=/dev/zero',
-      `of=${seen(first, 'file')}`,
-      'count=1',
-      'conv=fsync',
-    ]);
+    const file = first.seen(await first.mount(id), 'file');
+    await a.publish(id);
+    write(file, 'after a repeated publication');
+    second.publishContexts.set(id, a.publishContexts.get(id) ?? {});
+    const moved = second.seen(await second.mount(id), 'file');
+    const late = await run('dd', ['if=/dev/zero', `of=${file}`, 'count=1', 'conv=fsync']);
     expect(late.stderr).toContain('Input/output error');
+    expect(fs.readFileSync(moved, 'utf8')).toBe('after a repeated publication');
   } finally {
-    await twin.unmount(id).finally(() => twin.kill());
+    for (const twin of [first, second]) await twin.unmount(id).finally(() => twin.kill());
   }
-  await a.unmount(id);
-  expect(fs.readFileSync(seen(await a.mount(id), 'file'), 'utf8')).toBe('repeated');
-  await a.unmount(id);
   await a.call('ControllerUnpublishVolume', { volumeId: id });
   await a.call('DeleteVolume', { volumeId: id });
 });

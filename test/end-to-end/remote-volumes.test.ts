@@ -1,7 +1,8 @@
 /** `pileus volume` on a machine that has only a member's `openrc`. The tests run in order. */
 // @covers cli/commands/volume common/volume-client
-// @needs images
+// @needs root images mounts
 import * as fs from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { launcher, run, runOk, TestCloud } from '../support/cloud.ts';
@@ -62,6 +63,25 @@ test("the operator's command takes snapshots together, and clones into a project
   expect(JSON.parse(taken)).toMatchObject([{ state: 'available' }, { state: 'available' }]);
   await cloud.pileus(['volume', 'clone', 'shop:base', 'copy', '--project', 'shop']);
   expect(await volume('extend', 'copy', '2GiB', '--json')).toMatchObject({ size: 2 ** 31 });
+});
+
+test('a mount takes its volume, and shows as its holder', async () => {
+  await volume('create', 'files', '--size', '1GiB');
+  await volume('mount', 'files', at('mounted'));
+  try {
+    const holders = [{ kind: 'taken', host: hostname(), connected: true }];
+    expect(await volume('list', '--json')).toContainEqual(
+      expect.objectContaining({
+        name: 'files',
+        holders: holders.map((one) => expect.objectContaining(one)),
+      }),
+    );
+    expect(await volume('release', 'files')).toContain('Still connected');
+  } finally {
+    await volume('unmount', at('mounted'));
+  }
+  expect(await volume('attachments', 'files', '--json')).toEqual([]);
+  await volume('delete', 'files');
 });
 
 test("it has the credential's rights and quotas, and no others", async () => {

@@ -72,6 +72,11 @@ export class CsiDriver {
     if (child.exitCode !== null) throw new Error(`The driver did not start: ${printed()}`);
   }
 
+  /** A path as its process sees it. */
+  seen(...path: string[]): string {
+    return join(`/proc/${this.child?.pid}/root`, ...path);
+  }
+
   async kill(): Promise<void> {
     if (this.child?.kill('SIGKILL')) await once(this.child, 'exit');
   }

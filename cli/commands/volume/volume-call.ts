@@ -5,17 +5,23 @@ import type { CallName, CallResult, CommandArguments } from '#core/control/calls
 import { type CallOptions, call } from '#server/operator/client';
 import { type DataOptions, folderOf } from '../options.ts';
 
+interface Place extends DataOptions {
+  /** For a command that undoes an earlier one: the way that the earlier one took. */
+  readonly wasRemote?: boolean | undefined;
+}
+
 /**
  * Whether the command acts as the user of the loaded `openrc`. The administrator's `openrc` names
  * a data folder, which another machine lacks. A mistyped `--data` must not reach another cloud.
  */
-export const isRemote = ({ data }: DataOptions): boolean =>
-  Boolean(process.env.OS_AUTH_URL) &&
-  resolve(data) === resolve(process.env.PILEUS_DATA ?? 'data') &&
-  !['pileus.json', 'run'].some((name) => fs.existsSync(folderOf({ data }).path(name)));
+export const isRemote = ({ data, wasRemote }: Place): boolean =>
+  wasRemote ??
+  (Boolean(process.env.OS_AUTH_URL) &&
+    resolve(data) === resolve(process.env.PILEUS_DATA ?? 'data') &&
+    !['pileus.json', 'run'].some((name) => fs.existsSync(folderOf({ data }).path(name))));
 
 export async function volumeCall<Name extends CallName>(
-  place: DataOptions,
+  place: Place,
   name: Name,
   args: CommandArguments<Name>,
   options: CallOptions = {},

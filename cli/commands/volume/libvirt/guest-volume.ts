@@ -64,7 +64,7 @@ export class GuestVolume {
   /** Ends every earlier take of this host. */
   async take({ cloud: { api }, exportName }: Host, how: Take) {
     await api.ensureExport(this.id, { name: exportName, tls: true });
-    return await api.take(this.id, exportName, { host: hostname(), ...how });
+    return await api.addressOf(await api.take(this.id, exportName, { host: hostname(), ...how }));
   }
 
   /** It needs no API. Another host may take a volume whose holder has no connection. */

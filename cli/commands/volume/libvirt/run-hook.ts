@@ -53,7 +53,7 @@ async function refuseRunningElsewhere({ cloud, exportName }: Host, volume: Guest
   const holders = multiattach ? [] : await cloud.api.holdersOf(id);
   const other = holders.find(({ attachment, connected }) => connected && attachment !== exportName);
   if (other === undefined) return;
-  const message = `The host ${other.host} has used volume ${name || id} since ${other.since}, and is connected. Stop or migrate its guest`;
+  const message = `The host ${other.host || other.attachment} has volume ${name || id}, and is connected. Stop or migrate its guest`;
   throw withRemedy(new Failure('conflict', 'http-409', message), id);
 }
 

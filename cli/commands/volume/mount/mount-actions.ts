@@ -18,8 +18,8 @@ import { runTool } from '#common/system/tools';
 import { findCluster } from '#membership/folder/cluster-file';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { addressOf, isWildcard } from '#membership/ports';
-import { call } from '#server/operator/client';
 import { type DataOptions, folderOf, print } from '../../options.ts';
+import { isRemote, volumeCall } from '../volume-call.ts';
 import { BootUnit } from './boot-unit.ts';
 import { type MountOptions, MountPoint, type MountRecord, type OwnExport } from './mount-point.ts';
 import { ShutdownOrder } from './shutdown-order.ts';
@@ -216,11 +216,11 @@ function hostLabel(): string {
 
 /** Its name is the same after a reboot, so a mount that was never released is found again. */
 async function exportOf(name: string, { data, snapshot, force, point, undo, known }: ExportParts) {
-  const cloud = folderOf({ data });
-  const attachments = await call(cloud, 'volume-attachments', { volume: name });
+  const cloud = { data: folderOf({ data }).root, wasRemote: isRemote({ data }) };
+  const attachments = await volumeCall(cloud, 'volume-attachments', { volume: name });
   const attachment = `mount-${hostLabel()}-${point.name}${snapshot === undefined ? '' : '-ro'}`;
   if (!attachments.some(({ id }) => id === attachment))
-    undo.push(() => revoke({ data: cloud.root, volume: name, attachment }));
+    undo.push(() => revoke({ ...cloud, volume: name, attachment }));
   // A take would end the secret that this folder is using.
   const take = known === undefined && { take: { host: hostname(), force: force === true } };
   const request = {
@@ -228,14 +228,14 @@ async function exportOf(name: string, { data, snapshot, force, point, undo, know
     id: attachment,
     ...(snapshot === undefined ? take : { snapshot }),
   };
-  const exported = await call(cloud, 'volume-export', request);
+  const exported = await volumeCall(cloud, 'volume-export', request);
   const address = { uri: exported.uri, psk: exported.psk, addresses: exported.addresses };
-  return { ...address, own: { data: cloud.root, volume: volumeIdOf(address), attachment } };
+  return { ...address, own: { ...cloud, volume: volumeIdOf(address), attachment } };
 }
 
-async function revoke({ data, volume, attachment }: OwnExport): Promise<void> {
+async function revoke({ data, wasRemote = false, volume, attachment }: OwnExport): Promise<void> {
   try {
-    await call(folderOf({ data }), 'volume-detach', { volume, attachment });
+    await volumeCall({ data, wasRemote }, 'volume-detach', { volume, attachment });
   } catch (cause) {
     if (!isFailure(cause) || cause.kind === 'bug') throw cause;
     if (cause.code === 'no-such-volume') return;

@@ -26,6 +26,8 @@ export interface MountOptions {
 /** An export that was created for this mount, and ends with it. */
 export interface OwnExport {
   readonly data: string;
+  /** It was made with an `openrc`. */
+  readonly wasRemote?: boolean;
   readonly volume: string;
   readonly attachment: string;
 }

@@ -70,5 +70,6 @@ async function findDeletedRow(
   const volume = await cloud.api.findDeleted(id);
   const until = volume?.['pileus:restorable_until'];
   if (volume === undefined || until === undefined) return undefined;
-  return { ...cloud.rowOf(volume), kept_until: new Date(microsOf(until) / 1000).toISOString() };
+  const kept_until = new Date(microsOf(until) / 1000).toISOString();
+  return { ...(await cloud.rowOf(volume)), kept_until };
 }

@@ -13,8 +13,19 @@ import { microsOf, type RemoteVolumes } from './remote-volumes.ts';
 
 export const exportCalls: RemoteCalls = {
   'volume-export': {
-    takes: ['volume', 'id', 'readOnly', 'iscsi', 'tls', 'snapshot'],
+    takes: ['volume', 'id', 'readOnly', 'iscsi', 'tls', 'snapshot', 'take'],
     run: exportVolume,
+  },
+  'volume-release': {
+    takes: ['volume'],
+    async run(cloud, { volume }) {
+      const { id } = await cloud.get(volume);
+      const before = await cloud.api.holdersOf(id);
+      await cloud.api.send('POST', `volumes/${id}/action`, { 'pileus-release': {} });
+      const after = (await cloud.api.holdersOf(id)).map(({ attachment }) => attachment);
+      const released = before.filter(({ attachment }) => !after.includes(attachment));
+      return released.map(({ attachment, host }) => ({ attachment, address: host }));
+    },
   },
   'volume-attachments': {
     takes: ['volume'],
@@ -45,7 +56,8 @@ async function exportVolume(
   const name = exportNameFor({ ...args, snapshot });
   const protocol = args.iscsi === true ? 'iscsi' : undefined;
   const fields = { name, protocol, tls: args.tls, read_only: args.readOnly, snapshot_id: snapshot };
-  const created = await cloud.api.ensureExport(volume.id, fields);
+  const plain = await cloud.api.ensureExport(volume.id, fields);
+  const created = args.take ? await cloud.api.take(volume.id, name, args.take) : plain;
   const { connection, problem = 'The openrc may not see its address' } = created;
   if (connection === null)
     throw new Failure('conflict', 'export-unreachable', `The export ${name} exists. ${problem}`);

@@ -5,6 +5,7 @@ import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
 import {
   gib,
+  ifFound,
   isId,
   type Snapshot,
   sessionOptions,
@@ -89,11 +90,15 @@ export class RemoteVolumes {
     return this.api.get(`messages?resource_uuid=${id}`, 'messages', Type.Array(message));
   }
 
-  rowOf(volume: Volume): VolumeSummary {
+  async rowOf(volume: Volume): Promise<VolumeSummary> {
     const { id, name, size, status: state, 'os-vol-tenant-attr:tenant_id': project_id } = volume;
     const { project: own } = this.session;
     const project = project_id === own.id ? own.name : project_id;
-    return { id, name: name || id, size: size * gib, project, project_id, state };
+    const row = { id, name: name || id, size: size * gib, project, project_id, state };
+    // A volume that is being created or deleted has no record of holders.
+    const holding = state === 'available' ? undefined : await ifFound(this.api.holdingOf(id));
+    const { holders = [], fenced = [] } = holding ?? {};
+    return { ...row, ...(holders.length > 0 && { holders }), ...(fenced.length > 0 && { fenced }) };
   }
 
   async summaryOf(reference: string): Promise<VolumeSummary> {
@@ -101,7 +106,7 @@ export class RemoteVolumes {
     const path = `volumes/${volume.id}/snapshot-schedule`;
     const kept = await this.api.get(path, 'schedule', Type.Union([schedule, Type.Null()]));
     const created = new Date(microsOf(volume.created_at) / 1000).toISOString();
-    return { ...this.rowOf(volume), created, ...(kept && { schedule: kept }) };
+    return { ...(await this.rowOf(volume)), created, ...(kept && { schedule: kept }) };
   }
 
   /** Oldest first, with the states before reverts. */

@@ -5,6 +5,8 @@ import { withAddress } from './export-calls.ts';
 import { createVolume } from './new-volume.ts';
 import type { RemoteCalls } from './remote-calls.ts';
 
+const requestsMax = 8;
+
 export const volumeCalls: RemoteCalls = {
   'volume-create': {
     takes: ['name', 'project', 'size', 'file', 'raw', 'image', 'export', 'encrypt', 'snapshots'],
@@ -45,7 +47,14 @@ export const volumeCalls: RemoteCalls = {
     takes: ['project', 'projects', 'rootDisks'],
     async run(cloud, { project }) {
       cloud.requireOwnProject(project);
-      const rows = (await cloud.api.list('volume', {})).map((one) => cloud.rowOf(one));
+      const volumes = await cloud.api.list('volume', {});
+      const rows = [];
+      for (let at = 0; at < volumes.length; at += requestsMax)
+        rows.push(
+          ...(await Promise.all(
+            volumes.slice(at, at + requestsMax).map((one) => cloud.rowOf(one)),
+          )),
+        );
       return rows.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     },
   },
