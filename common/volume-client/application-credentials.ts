@@ -1,5 +1,5 @@
 /** Logins with fewer rights than their creator's, for hosts and nodes. */
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { Failure, isFailure } from '../failure.ts';
 import { type ApiSession, ifFound } from './volume-api.ts';
 
@@ -14,6 +14,8 @@ const withId = Type.Object({ id: Type.String() });
 const listed = Type.Array(
   Type.Object({ id: Type.String(), access_rules: Type.Optional(Type.Array(withId)) }),
 );
+
+export type Credential = Static<typeof listed>[number];
 
 const ofUser = ({ credentials, user }: ApiSession) => `${credentials.identityUrl}/users/${user.id}`;
 
@@ -35,21 +37,18 @@ export async function createCredential(session: ApiSession, { requests, ...names
   }
 }
 
+export async function findCredential(session: ApiSession, name: string) {
+  const path = `${ofUser(session)}/application_credentials?${new URLSearchParams({ name })}`;
+  return (await session.get(path, 'application_credentials', listed)).at(0);
+}
+
 /** Also deletes the access rules that only this credential has. */
-export async function deleteCredential(session: ApiSession, name: string): Promise<void> {
-  const path = `${ofUser(session)}/application_credentials`;
-  const query = new URLSearchParams({ name });
-  for (const { id, access_rules = [] } of await session.get(
-    `${path}?${query}`,
-    'application_credentials',
-    listed,
-  )) {
-    await ifFound(session.send('DELETE', `${path}/${id}`));
-    for (const rule of access_rules)
-      await ifFound(session.send('DELETE', `${ofUser(session)}/access_rules/${rule.id}`)).catch(
-        unlessShared,
-      );
-  }
+export async function deleteCredential(session: ApiSession, { id, access_rules = [] }: Credential) {
+  await ifFound(session.send('DELETE', `${ofUser(session)}/application_credentials/${id}`));
+  for (const rule of access_rules)
+    await ifFound(session.send('DELETE', `${ofUser(session)}/access_rules/${rule.id}`)).catch(
+      unlessShared,
+    );
 }
 
 /** Keystone refuses to delete a rule that another credential has. */

@@ -247,8 +247,8 @@ export class VolumeApi {
   }
 
   /** When this returns, the export's clients can write no more. */
-  async deleteExport(volumeId: string, id: string): Promise<void> {
-    await ifFound(this.send('DELETE', `volumes/${volumeId}/exports/${id}`));
+  async deleteExport(volumeId: string, idOrName: string): Promise<void> {
+    await ifFound(this.send('DELETE', `volumes/${volumeId}/exports/${idOrName}`));
   }
 
   async get<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>> {

@@ -6,7 +6,12 @@
  *   4. Creates the node's credential, which can take this volume with this export, and no more.
  */
 import { Failure, isFailure } from '#common/failure';
-import { createCredential, deleteCredential } from '#common/volume-client/application-credentials';
+import {
+  type Credential,
+  createCredential,
+  deleteCredential,
+  findCredential,
+} from '#common/volume-client/application-credentials';
 import {
   operationFailed,
   type VolumeApi,
@@ -33,27 +38,36 @@ export async function publishVolume(
   let own: VolumeExport | undefined;
   for (const one of await api.exportsOf(volumeId))
     if (one.name === nodeId && one.status === 'attached') own = one;
-    else if (isNodeId(one.name)) await withdraw(api, volumeId, one);
+    else if (isNodeId(one.name)) await withdraw(api, { volumeId, nodeId: one.name });
   // A repetition does not take the volume again, which would cut off the node's mount.
   own ??= await reserve(api, request);
   await saveUnfinished(api, volumeId, own.id);
-  return { publishContext: await issueCredential(api, volumeId, own) };
+  return { publishContext: await issueCredential(api, request) };
 }
 
 /** Without a node, it applies to all. */
 export async function unpublishVolume(api: VolumeApi, { volumeId, nodeId }: OnNode) {
   if ((await api.find('volume', volumeId)) === undefined) return;
-  for (const one of await api.exportsOf(volumeId))
-    if (isNodeId(one.name) && (nodeId === '' || one.name === nodeId))
-      await withdraw(api, volumeId, one);
+  const names = nodeId === '' ? (await api.exportsOf(volumeId)).map(({ name }) => name) : [nodeId];
+  for (const name of names.filter(isNodeId)) await withdraw(api, { volumeId, nodeId: name });
 }
 
-const credentialNameOf = (volumeId: string, { name }: VolumeExport) => `csi-${volumeId}-${name}`;
+/** A node's credentials for a volume are numbered from 1. Also returns the next name. */
+async function credentialsOf(api: VolumeApi, { volumeId, nodeId }: OnNode) {
+  const issued: Credential[] = [];
+  for (;;) {
+    const nextName = `csi-${volumeId}-${nodeId}-${issued.length + 1}`;
+    const found = await findCredential(await api.session(), nextName);
+    if (found === undefined) return { issued, nextName };
+    issued.push(found);
+  }
+}
 
-/** The export goes last, so that a repetition finds the credential. */
-async function withdraw(api: VolumeApi, volumeId: string, published: VolumeExport): Promise<void> {
-  await deleteCredential(await api.session(), credentialNameOf(volumeId, published));
-  await api.deleteExport(volumeId, published.id);
+/** In this order, a repetition finds what is left. */
+async function withdraw(api: VolumeApi, published: OnNode): Promise<void> {
+  for (const credential of (await credentialsOf(api, published)).issued.toReversed())
+    await deleteCredential(await api.session(), credential);
+  await api.deleteExport(published.volumeId, published.nodeId);
 }
 
 async function reserve(api: VolumeApi, { volumeId, nodeId }: OnNode): Promise<VolumeExport> {
@@ -84,19 +98,19 @@ async function saveUnfinished(api: VolumeApi, volume_id: string, exportId: strin
   throw operationFailed(`The snapshot ${id} before formatting could not be taken`);
 }
 
-/** A secret cannot be read again, so a repetition replaces the credential. No mount needs it. */
-async function issueCredential(api: VolumeApi, volumeId: string, own: VolumeExport) {
+/** A secret cannot be read again, so a repetition adds a credential. The node may have either. */
+async function issueCredential(api: VolumeApi, { volumeId, nodeId }: OnNode) {
   const session = await api.session();
-  const [name, volume] = [credentialNameOf(volumeId, own), `volumes/${volumeId}`];
-  await deleteCredential(session, name);
+  const { nextName: name } = await credentialsOf(api, { volumeId, nodeId });
+  const volume = `volumes/${volumeId}`;
   const credential = await createCredential(session, {
     name,
-    description: `Lets the Kubernetes node ${nodeLabelOf(own.name)} mount volume ${volumeId}`,
+    description: `Lets the Kubernetes node ${nodeLabelOf(nodeId)} mount volume ${volumeId}`,
     requests: [
       ['GET', volume],
       ['POST', `${volume}/metadata`],
-      ['GET', `${volume}/exports/${own.name}`],
-      ['POST', `${volume}/exports/${own.name}/take`],
+      ['GET', `${volume}/exports/${nodeId}`],
+      ['POST', `${volume}/exports/${nodeId}/take`],
     ],
   });
   const { identityUrl, region = '' } = session.credentials;

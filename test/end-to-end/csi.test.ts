@@ -264,7 +264,6 @@ test('of two machines with one name and one publication, only the later can writ
     const file = first.seen(await first.mount(id), 'file');
     await a.publish(id);
     write(file, 'after a repeated publication');
-    second.publishContexts.set(id, a.publishContexts.get(id) ?? {});
     const moved = second.seen(await second.mount(id), 'file');
     const late = await run('dd', ['if=/dev/zero', `of=${file}`, 'count=1', 'conv=fsync']);
     expect(late.stderr).toContain('Input/output error');
