@@ -1,6 +1,6 @@
 /**
  * Connects a node to a volume.
- *   1. Takes the volume and attaches it as a device, unless it has a device with the present secret.
+ *   1. Takes the volume and attaches it, unless the node has a device with the present secret.
  *      That cuts off any other machine that has staged it under this node's name.
  *   2. Formats a volume that was never used and holds no data, unless it is a raw device.
  *   3. Records that the volume was used.

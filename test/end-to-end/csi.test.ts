@@ -266,7 +266,8 @@ test('of two machines with one name and one publication, only the later can writ
     write(file, 'after a repeated publication');
     const moved = second.seen(await second.mount(id), 'file');
     const late = await run('dd', ['if=/dev/zero', `of=${file}`, 'count=1', 'conv=fsync']);
-    expect(late.stderr).toContain('Input/output error');
+    // ext4 turns read-only if a commit of its own has failed first.
+    expect(late.stderr).toMatch(/Input\/output error|Read-only file system/);
     expect(fs.readFileSync(moved, 'utf8')).toBe('after a repeated publication');
   } finally {
     for (const twin of [first, second]) await twin.unmount(id).finally(() => twin.kill());

@@ -81,7 +81,7 @@ test('a mount takes its volume, and shows as its holder', async () => {
     await volume('unmount', at('mounted'));
   }
   expect(await volume('attachments', 'files', '--json')).toEqual([]);
-  await volume('delete', 'files');
+  await volume('delete', 'files', '--now');
 });
 
 test("it has the credential's rights and quotas, and no others", async () => {

@@ -47,7 +47,7 @@ async function prepare(guest: string, volumes: readonly GuestVolume[]): Promise<
     });
 }
 
-/** The take decides. This keeps a start that will be refused from taking the guest's other disks. */
+/** The take decides. This keeps a start that will fail from taking the guest's other disks. */
 async function refuseRunningElsewhere({ cloud, exportName }: Host, volume: GuestVolume) {
   const { id, name, multiattach } = await cloud.get(volume.id);
   const holders = multiattach ? [] : await cloud.api.holdersOf(id);
