@@ -6,7 +6,7 @@
 // @needs root namespaces procps nftables servers guest sqlite3 libvirt libvirt-daemon libvirt-daemon-driver-qemu
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
 import { Libvirtd } from '../conformance/hypervisors/libvirtd.ts';
 import { launcher } from '../support/cloud.ts';
@@ -28,6 +28,7 @@ ledger system; ledger data /dev/vdb`;
 let machines: TestMachines;
 let a: Host;
 let b: Host;
+let failedStep: string | undefined;
 /** By ledger, the last commit that any guest has reported. */
 const acknowledged = new Map<string, number>();
 
@@ -123,8 +124,11 @@ beforeAll(async () => {
   [a, b] = [new Host(machines.get('m2')), new Host(machines.get('m3'))];
   await Promise.all([a.libvirt.start(), b.libvirt.start()]);
 });
+beforeEach(() => expect(failedStep, 'an earlier step has failed').toBeUndefined());
 afterEach(({ task }) => {
-  if (task.result?.state === 'fail') say(`logs are in ${machines.keepLogs()}`);
+  if (task.result?.state !== 'fail' || failedStep !== undefined) return;
+  failedStep = task.name;
+  say(`logs are in ${machines.keepLogs()}`);
 });
 afterAll(async () => {
   await machines?.remove();
@@ -191,7 +195,7 @@ test('it migrates there and back, and cannot be started twice', async () => {
   await a.migrateTo(b);
   await expectHolders(b);
   await expect(a.libvirt.virsh('start', 'db')).rejects.toThrow(
-    /m3 .* pileus volume take \S+ --force/,
+    /m3 .*pileus volume take \S+ --force/,
   );
   await b.libvirt.virsh('migrate', '--offline', '--persistent', 'db', a.libvirt.uri);
   await expect(a.libvirt.virsh('start', 'db')).rejects.toThrow('Another host has the volumes');
