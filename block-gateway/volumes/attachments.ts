@@ -33,6 +33,7 @@ interface AttachmentRow extends Attachment {
 /** An attachment, with the nonce of the credentials that the client presented. */
 export type AuthenticatedAttachment = Omit<AttachmentRow, 'next'>;
 
+type RowChange = (row: AttachmentRow) => AttachmentRow;
 type TagUse = 'export' | 'tls-export';
 
 /** Attaching may use the devices' reserve, so that a full cluster stays readable. */
@@ -103,20 +104,26 @@ export class Attachments {
     return nonce;
   }
 
-  /** Replaces the credentials, unless a later generation has. Returns the valid nonce. */
-  async issue(volume: string, id: string, generation: number): Promise<string> {
+  /** Replaces the credentials, unless a later generation has. Returns the valid nonce, if any. */
+  async issue(volume: string, id: string, generation: number): Promise<string | undefined> {
     const nonce = randomHex(this.options.random, 16);
-    const row = await this.change(volume, id, ({ next: _ended, ...present }) =>
+    const row = await this.changeIfFound(volume, id, ({ next: _ended, ...present }) =>
       (present.generation ?? 0) >= generation ? present : { ...present, nonce, generation },
     );
-    return row.nonce;
+    return row?.nonce;
   }
 
-  private async change(
+  private async change(volume: string, id: string, change: RowChange): Promise<AttachmentRow> {
+    const after = await this.changeIfFound(volume, id, change);
+    if (after !== undefined) return after;
+    throw missingAttachment(volume, id);
+  }
+
+  private async changeIfFound(
     volume: string,
     id: string,
-    change: (row: AttachmentRow) => AttachmentRow,
-  ): Promise<AttachmentRow> {
+    change: RowChange,
+  ): Promise<AttachmentRow | undefined> {
     let after: AttachmentRow | undefined;
     await this.options.tables.update(
       refOf(volume, id),
@@ -127,8 +134,7 @@ export class Attachments {
       },
       forReading,
     );
-    if (after !== undefined) return after;
-    throw missingAttachment(volume, id);
+    return after;
   }
 
   async list(volume: string): Promise<Attachment[]> {
@@ -220,7 +226,7 @@ function same(a: string, b: string): boolean {
 const noncesOf = ({ nonce, next }: AttachmentRow): string[] =>
   next === undefined ? [nonce] : [nonce, next];
 
-const missingAttachment = (volumeId: string, attachment: string) =>
+export const missingAttachment = (volumeId: string, attachment: string) =>
   new Failure(
     'missing',
     'attachment-missing',

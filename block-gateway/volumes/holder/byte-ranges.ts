@@ -19,10 +19,6 @@ export class ByteRanges {
     if (this.ranges.length > rangesMax) this.coarsen();
   }
 
-  addAll(other: ByteRanges): void {
-    for (const { start, end } of other.ranges) this.add(start, end);
-  }
-
   overlaps(start: number, end: number): boolean {
     const next = this.ranges[this.firstEndingFrom(start + 1)];
     return next !== undefined && next.start < end;

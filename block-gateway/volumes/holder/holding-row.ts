@@ -4,28 +4,17 @@ import { Compile } from 'typebox/schema';
 import type { RowRef, StoredRow, Tables } from '#quorum';
 import { headFailure, parseObject } from '../../engine/fields.ts';
 import { attachmentTable } from '../attachments.ts';
-import { type Holding, unheld } from './holding.ts';
+import { type Holding, holderSchema, unheld } from './holding.ts';
 
 const header = { format: 'pileus-volume-holders', version: 1 } as const;
-const [text, flag, whole] = [Type.String(), Type.Boolean(), Type.Integer()];
+const [text, flag] = [Type.String(), Type.Boolean()];
 
 const holdersRow = Compile(
   Type.Object({
     format: Type.Literal(header.format),
     version: Type.Literal(header.version),
-    generation: whole,
-    holders: Type.Array(
-      Type.Object({
-        attachment: text,
-        kind: Type.Enum(['taken', 'export', 'server']),
-        host: text,
-        generation: whole,
-        sinceUs: whole,
-        isShared: flag,
-        gateway: text,
-        hasHungUp: flag,
-      }),
-    ),
+    generation: Type.Integer(),
+    holders: Type.Array(holderSchema),
     fenced: Type.Array(text),
   }),
 );

@@ -1,22 +1,25 @@
 /** Who may write a volume, and the rules by which that changes (./DESIGN.md). Pure. */
+import Type, { type Static } from 'typebox';
 
-export interface Holder {
+export const holderSchema = Type.Object({
   /** Empty for a client that named the volume by its ID. */
-  readonly attachment: string;
+  attachment: Type.String(),
   /** `taken` holds by a call, `export` by a first write, and `server` by its guest's connection. */
-  readonly kind: 'taken' | 'export' | 'server';
+  kind: Type.Enum(['taken', 'export', 'server']),
   /** For display only. */
-  readonly host: string;
+  host: Type.String(),
   /** The volume's generation when the hold began. */
-  readonly generation: number;
-  readonly sinceUs: number;
+  generation: Type.Integer(),
+  sinceUs: Type.Integer(),
   /** Its attachment is multiattach. */
-  readonly isShared: boolean;
+  isShared: Type.Boolean(),
   /** Where its client last began to write. Only that gateway records the client's end. */
-  readonly gateway: string;
+  gateway: Type.String(),
   /** Its client ended the connection without DISC: a crash, or an idle client's broken tunnel. */
-  readonly hasHungUp: boolean;
-}
+  hasHungUp: Type.Boolean(),
+});
+
+export type Holder = Readonly<Static<typeof holderSchema>>;
 
 export interface Holding {
   readonly generation: number;

@@ -1,7 +1,7 @@
 /** Takes, lists and releases the holders of a volume, from any gateway (./DESIGN.md). */
-import { Failure, isFailure } from '#common';
+import { Failure } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
-import type { Attachments } from '../attachments.ts';
+import { type Attachments, missingAttachment } from '../attachments.ts';
 import type { TakeRequest, VolumeHolding, VolumeWriter } from '../service.ts';
 import { admitted, displaced, type Holder, type Holding, rivalsOf, without } from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
@@ -28,14 +28,11 @@ export class Holdings {
     const isShared = (await this.attachments.get(volume, attachment)).multiattach === true;
     const sinceUs = Math.floor(clock.nowUs());
     const entrant = { attachment, kind: 'taken', host, sinceUs, isShared, gateway: '' } as const;
-    const { seen, connections } = await this.observe(volume);
+    const { seen, others } = await this.observe(volume);
     // A guest that has only read so far holds nothing yet.
-    const client = connections
-      .filter(({ readOnly, isGuest }) => !readOnly && !isGuest)
-      .map((one) => ({ attachment: one.attachment ?? '', host: one.address ?? '' }))
-      .find((one) => one.attachment !== attachment && !isKnown(seen, one.attachment));
+    const client = others.find((one) => ![attachment, ...seen.fenced].includes(one.attachment));
     if (client !== undefined && !request.force && request.beside !== true && !isShared)
-      throw heldBy(volume, { ...client, kind: 'export' });
+      throw heldBy(volume, { ...client, host: client.address, kind: 'export' });
     let losers: readonly Holder[] = [];
     const { generation } = await changeHolding(tables, volume, (present) => {
       const rivals = rivalsOf(present, entrant);
@@ -48,13 +45,11 @@ export class Holdings {
       return admitted(present, entrant, losers);
     });
     await this.endAccess(volume, losers, generation);
-    const butNonce = await this.attachments
-      .issue(volume, attachment, generation)
-      .catch(async (error: unknown) => {
-        // The attachment was deleted meanwhile.
-        if (isFailure(error, 'missing')) await this.forget(volume, attachment);
-        throw error;
-      });
+    const butNonce = await this.attachments.issue(volume, attachment, generation);
+    if (butNonce === undefined) {
+      await this.forget(volume, attachment);
+      throw missingAttachment(volume, attachment);
+    }
     await this.router().disconnect(volume, { attachment, butNonce });
     return generation;
   }
@@ -84,13 +79,8 @@ export class Holdings {
 
   /** The holders other than servers, and the connected clients that could become one. */
   async writers(volume: string): Promise<VolumeWriter[]> {
-    const { seen, connections } = await this.observe(volume);
-    const holders = seen.holders.filter(({ kind }) => kind !== 'server');
-    const others = connections
-      .filter(({ readOnly, isGuest }) => !readOnly && !isGuest)
-      .map(({ attachment = '', address = '' }) => ({ attachment, address, isConnected: true }))
-      .filter(({ attachment }) => !holders.some((one) => one.attachment === attachment));
-    return [...holders.map(writerOf), ...others];
+    const { seen, others } = await this.observe(volume);
+    return [...seen.holders.filter(({ kind }) => kind !== 'server').map(writerOf), ...others];
   }
 
   private async release(
@@ -115,10 +105,7 @@ export class Holdings {
   private async endAccess(volume: string, losers: readonly Holder[], generation: number) {
     for (const { attachment, kind } of losers) {
       // A gateway of release 0.7 knows only the secrets.
-      if (kind === 'taken')
-        await this.attachments.issue(volume, attachment, generation).catch((error: unknown) => {
-          if (!isFailure(error, 'missing')) throw error;
-        });
+      if (kind === 'taken') await this.attachments.issue(volume, attachment, generation);
       await this.router().disconnect(volume, { attachment });
     }
   }
@@ -133,7 +120,11 @@ export class Holdings {
       .flatMap((answer) => answer?.traffic ?? [])
       .flatMap((traffic) => traffic.connections);
     const holding = await readHolding(this.context.tables, volume);
-    return { seen: withConnections(holding, connections), connections };
+    const others = connections
+      .filter(({ readOnly, isGuest }) => !readOnly && !isGuest)
+      .map(({ attachment = '', address = '' }) => ({ attachment, address, isConnected: true }))
+      .filter(({ attachment }) => !holding.holders.some((one) => one.attachment === attachment));
+    return { seen: withConnections(holding, connections), connections, others };
   }
 }
 
@@ -166,9 +157,6 @@ export const withConnections = (
 
 const isConnected = (connections: readonly VolumeConnection[], attachment: string): boolean =>
   connections.some((one) => !one.readOnly && (one.attachment ?? '') === attachment);
-
-const isKnown = ({ holders, fenced }: Holding, attachment: string): boolean =>
-  fenced.includes(attachment) || holders.some((one) => one.attachment === attachment);
 
 const isIdle = ({ attachment, generation }: Holder, seen: VolumeHolding): boolean =>
   seen.holders.some(

@@ -25,8 +25,7 @@ type Writer = Pick<NbdWriter, 'client' | 'credential' | 'gone' | 'cut'> & {
 interface Session {
   /** The open connections of earlier sessions. */
   readonly earlier: Set<SessionConnection>;
-  /** What it has read before its first write. Undefined afterwards. */
-  reads: ByteRanges | undefined;
+  hasWritten: boolean;
   isUsed: boolean;
 }
 
@@ -53,7 +52,7 @@ export class Sessions {
     const session =
       isMultiConn && newest?.isUsed === false
         ? newest
-        : { earlier: new Set(connections), reads: new ByteRanges(), isUsed: false };
+        : { earlier: new Set(connections), hasWritten: false, isUsed: false };
     const connection = new SessionConnection(this.log, membership, session);
     this.attached.set(key, connections.add(connection));
     writer.gone.addEventListener('abort', () => {
@@ -96,9 +95,8 @@ export class SessionConnection {
   noteRead(offset: number, length: number): void {
     const { session } = this;
     session.isUsed = true;
-    if (!this.isMultiConn || session.earlier.size === 0) return;
-    if (session.reads !== undefined) session.reads.add(offset, offset + length);
-    else for (const one of session.earlier) one.forbidden.add(offset, offset + length);
+    if (this.isMultiConn)
+      for (const one of session.earlier) one.forbidden.add(offset, offset + length);
   }
 
   /** True if the write may be applied in this synchronous step. Otherwise call `admitWrite`. */
@@ -130,13 +128,8 @@ export class SessionConnection {
 
   private noteWrite(offset: number, length: number): void {
     const { session } = this;
-    const { reads, earlier } = session;
-    session.reads = undefined;
-    if (reads !== undefined)
-      for (const one of earlier) {
-        one.isSuperseded = true;
-        one.forbidden.addAll(reads);
-      }
+    if (!session.hasWritten) for (const one of session.earlier) one.isSuperseded = true;
+    session.hasWritten = true;
     this.noteRead(offset, length);
   }
 
