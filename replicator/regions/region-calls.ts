@@ -1,5 +1,7 @@
 /** The calls behind `pileus region`. */
+
 import { Failure, isFailure, isoSeconds, KeyedLocks, pollUntil } from '#common';
+import { regionsBehind } from './access-wait.ts';
 import type { RegionArguments, RegionHandlers } from './call-table.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
 import { createInvitation } from './invitations.ts';
@@ -53,6 +55,7 @@ export function regionCalls(parts: RegionCallParts): RegionHandlers {
       await waitForRegions(parts, args, report);
       return regionStatuses(parts);
     },
+    'region-behind-list': () => regionsBehind(parts),
     'region-verify': async (args, report) => {
       await parts.ready();
       return verification.verify(args, report);

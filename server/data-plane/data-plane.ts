@@ -33,7 +33,7 @@ import { type Objects, openObjects } from './objects.ts';
 import { openDisks } from './open-disks.ts';
 import { openOverview } from './overview/open-overview.ts';
 import type { DataPlaneParts } from './parts.ts';
-import { lazyRegions } from './regions/lazy-regions.ts';
+import { type LazyRegions, lazyRegions } from './regions/lazy-regions.ts';
 import { openStatus } from './status.ts';
 import { openStorage, type Storage } from './storage.ts';
 import { openVerifier, verifyCalls } from './verifier.ts';
@@ -72,7 +72,11 @@ export async function openDataPlane(
   const plane = { ...objects, gateway, verifier, listenersTls, endpoints };
   const ofStorage = storageCalls(plane, context, opened);
   const disks = openDisks({ ...plane, ofStorage }, context, opened);
-  const regions = lazyRegions({ ...plane, context }, opened);
+  const requestCalls = new RequestCalls(plane.workers.requestLog, () => regions.requestLogs());
+  const regions: LazyRegions = lazyRegions(
+    { ...plane, context, ownRequests: requestCalls.ofRegion },
+    opened,
+  );
   const trust = openCertificates({ ...plane, regions }, context, opened);
   const backups = await openBackups(plane, context, opened);
   const status = await openStatus({ ...plane, trust, disks, regions, backups }, context);
@@ -83,7 +87,6 @@ export async function openDataPlane(
   const overview = await openOverview({ ...plane, status, allMetrics }, context, opened);
   const clusterPort = await openClusterPort({ ...plane, status }, context, opened);
   await regions.start();
-  const requestCalls = new RequestCalls(plane.workers.requestLog);
   const migration = openMigration({ ...plane, status }, context, opened);
   const calls: ControlCalls = {
     status: () => status(),

@@ -7,7 +7,11 @@ import { searchRequests } from '#proxy/request-log/search';
 import { call } from '#server/operator/client';
 import type { RequestLogs } from './merged-logs.ts';
 
-export async function openRequestLogs(folder: DataFolder): Promise<RequestLogs> {
+/** A key works in all joined regions, so a search for one includes their logs. */
+export async function openRequestLogs(
+  folder: DataFolder,
+  withRegions = false,
+): Promise<RequestLogs> {
   const local = localRequestLog(folder);
   const list = () => call(folder, 'request-machine-list');
   const machines = await list().catch((error: unknown) => {
@@ -15,9 +19,16 @@ export async function openRequestLogs(folder: DataFolder): Promise<RequestLogs> 
     process.stderr.write("No cloud answers here, so only this machine's log is searched.\n");
     return local.machines;
   });
+  const elsewhere = !withRegions
+    ? []
+    : await call(folder, 'request-region-list').catch((error: unknown) =>
+        isDown(error) || (isFailure(error) && error.code === 'no-such-call')
+          ? []
+          : Promise.reject(error),
+      );
   // The cloud may stop and start while a log is followed. Positions are the same in the files.
   return {
-    machines,
+    machines: [...machines, ...elsewhere],
     others: () =>
       list().then(
         (all) => all.slice(1),

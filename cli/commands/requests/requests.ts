@@ -95,7 +95,10 @@ async function listRequests(options: Options): Promise<void> {
     (ms) => ms && Math.max(0, Math.round(ms)),
   );
   const filter = { ...wanted, slowerMs, sinceMs, untilMs };
-  const logs = new MergedLogs(await openRequestLogs(folderOf({ data })), filter);
+  const logs = new MergedLogs(
+    await openRequestLogs(folderOf({ data }), filter.key !== undefined),
+    filter,
+  );
   const lines = given ?? (since === undefined || filter.id ? linesDefault : undefined);
   const show = printerOf(options);
   let count = 0;
@@ -116,6 +119,11 @@ async function listRequests(options: Options): Promise<void> {
   if (count === 0 && filter.id !== undefined) {
     const message = `No request ${filter.id} is logged. Give the x-amz-request-id or X-Trans-Id of its response, once it has ended`;
     throw new Failure('missing', 'request-missing', message);
+  }
+  const silent = logs.sources.find(({ machine, failure }) => failure && /^region /.test(machine));
+  if (silent !== undefined && follow !== true) {
+    const message = `The list is incomplete, because ${silent.machine} did not answer. Repeat the command when the link has returned`;
+    throw new Failure('unreachable', 'region-unreachable', message);
   }
   while (follow === true && isOutputOpen()) {
     const answering = logs.sources.filter(({ failure }) => failure === undefined);

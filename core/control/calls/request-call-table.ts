@@ -50,6 +50,8 @@ export const requestCallTable = {
   'refusal-show': takes({ id: text(128) }).returns<LoggedRefusal & { readonly machine?: string }>(),
   /** This machine comes first. Its name is empty unless it is a member of a cluster. */
   'request-machine-list': takes({}).returns<readonly string[]>(),
+  /** The machines of joined regions, each as `NAME of region REGION` or `region REGION`. */
+  'request-region-list': takes({}).returns<readonly string[]>(),
   'request-list': takes({
     machine: Type.String({ maxLength: 256 }),
     stream: Type.Union([

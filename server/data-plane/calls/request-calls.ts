@@ -28,12 +28,35 @@ export interface Members {
   ask<T>(machine: string, call: (peer: RequestPeer & RefusalPeer) => Promise<T>): Promise<T>;
 }
 
+/** The logs of all machines of one region. */
+export interface RegionPeer {
+  machines(): Promise<readonly string[]>;
+  search(machine: string, query: RequestQuery): Promise<RequestPage>;
+}
+
+export interface RegionLogs {
+  names(): readonly string[];
+  isReachable(region: string): boolean;
+  of(region: string): RegionPeer;
+}
+
 export class RequestCalls {
+  readonly ofRegion: RegionPeer = {
+    machines: async () => [this.members?.self ?? '', ...(this.members?.others() ?? [])],
+    search: (machine, query) =>
+      // A search may have begun before this machine had a name.
+      this.members === undefined || [this.members.self, ''].includes(machine)
+        ? this.local.search(query)
+        : this.members.ask(machine, (peer) => peer.search(query)),
+  };
   readonly local: RequestPeer & RefusalPeer;
   /** Set while this machine is a member of a cluster. */
   members: Members | undefined;
 
-  constructor(log: RequestLog) {
+  private readonly regions: () => RegionLogs | undefined;
+
+  constructor(log: RequestLog, regions: () => RegionLogs | undefined) {
+    this.regions = regions;
     this.local = {
       search: (query) => log.search(query),
       tally: () => log.tally(),
@@ -44,15 +67,13 @@ export class RequestCalls {
   calls(): Handlers<'refusal-show' | 'request-'> {
     return {
       'refusal-show': ({ id }) => this.showRefusal(id),
-      'request-machine-list': async () => [
-        this.members?.self ?? '',
-        ...(this.members?.others() ?? []),
-      ],
-      'request-list': ({ machine, ...query }) =>
-        // A search may have begun before this machine had a name.
-        this.members === undefined || [this.members.self, ''].includes(machine)
-          ? this.local.search(query)
-          : this.members.ask(machine, (peer) => peer.search(query)),
+      'request-machine-list': () => this.ofRegion.machines(),
+      'request-region-list': () => this.machinesElsewhere(),
+      'request-list': ({ machine, ...query }) => {
+        const [, name = '', region] = /^(?:(.*) of )?region (\S+)$/.exec(machine) ?? [];
+        if (region === undefined) return this.ofRegion.search(machine, query);
+        return this.askRegion(region, (peer) => peer.search(name, query));
+      },
       'request-stats': async () => {
         const [own, { answers, silent }] = await Promise.all([
           this.local.tally(),
@@ -61,6 +82,29 @@ export class RequestCalls {
         return { ...ratesOf([own, ...answers.map(({ answer }) => answer)]), silent };
       },
     };
+  }
+
+  /** A region that does not answer counts as one machine, whose search then fails. */
+  private async machinesElsewhere(): Promise<string[]> {
+    const lists = (this.regions()?.names() ?? []).map(async (region) => {
+      const machines = await this.askRegion(region, (peer) => peer.machines()).catch(
+        (error: unknown) => (isFailure(error, 'unreachable') ? [''] : Promise.reject(error)),
+      );
+      return machines.map((name) => `${name && `${name} of `}region ${region}`);
+    });
+    return (await Promise.all(lists)).flat();
+  }
+
+  private async askRegion<T>(region: string, call: (peer: RegionPeer) => Promise<T>): Promise<T> {
+    const regions = this.regions();
+    const silent = (cause?: unknown) => {
+      const message = `Region ${region} does not answer, or runs a release before 0.8. See \`pileus region status\`, or run this command there`;
+      return new Failure('unreachable', 'region-unreachable', message, { cause });
+    };
+    if (regions?.isReachable(region) !== true) throw silent();
+    return await call(regions.of(region)).catch((error: unknown) => {
+      throw isFailure(error) && error.kind !== 'bug' ? silent(error) : error;
+    });
   }
 
   private async askOthers<T>(call: (peer: RequestPeer & RefusalPeer) => Promise<T>) {

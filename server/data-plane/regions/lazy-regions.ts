@@ -1,10 +1,12 @@
 /** Loads the code for joined regions only when a region record exists or a command creates one. */
+
 import { Type } from 'typebox';
 import { Failure, isFailure, pollAfter, type Timer, Undo, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '#core/control/calls/call-table';
 import { ControlRecords } from '#quorum/control-records';
 import { policyCalls, regionMissing } from '../calls/policy-calls.ts';
+import type { RegionLogs } from '../calls/request-calls.ts';
 import type { DataPlaneParts } from '../parts.ts';
 import type { OpenedRegions, RegionParts } from './open-regions.ts';
 
@@ -18,6 +20,8 @@ export interface LazyRegions {
   replaceLinkKey(generation: number): Promise<void>;
   /** The regions that still accept the former link key, each with the remedy. */
   linkKeyProblems(): string[];
+  /** The request logs of the other regions. */
+  requestLogs(): RegionLogs | undefined;
   /** Opens the link if the region record exists. */
   start(): Promise<void>;
 }
@@ -77,6 +81,8 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
       'region-join': async (...call) => (await open()).calls['region-join'](...call),
       'region-status': async (...call) => (await find())?.calls['region-status'](...call) ?? [],
       'region-wait': async (...call) => (await existing())['region-wait'](...call),
+      'region-behind-list': async (...call) =>
+        (await find())?.calls['region-behind-list'](...call) ?? [],
       'region-verify': async (...call) => (await existing())['region-verify'](...call),
       'region-set': async (...call) => (await existing())['region-set'](...call),
       'region-remove': async (...call) => (await existing())['region-remove'](...call),
@@ -86,6 +92,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
       'to-regions': async (...call) => (await open()).calls['to-regions'](...call),
     },
     status: () => regions?.status(),
+    requestLogs: () => regions?.requestLogs,
     refresh: async () => regions?.refresh(),
     replaceLinkKey: async (generation) => (await find())?.key.replace(generation),
     linkKeyProblems: () => regions?.key.problems() ?? [],

@@ -22,6 +22,7 @@ import {
   type LinkCalls,
   type PeerCalls,
 } from '../../interfaces/region-calls.ts';
+import type { RegionLogs, RegionPeer } from '../calls/request-calls.ts';
 import { openBuckets } from './open-buckets.ts';
 import { type IamParts, openIam } from './open-iam.ts';
 import { openProtection } from './open-protection.ts';
@@ -29,6 +30,7 @@ import type { RegionContext } from './region-context.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'>, IamParts {
   readonly baseAddress: BaseAddress;
+  readonly ownRequests: RegionPeer;
 }
 
 export interface OpenedRegions {
@@ -41,6 +43,7 @@ export interface OpenedRegions {
   };
   refresh(): Promise<void>;
   readonly key: LinkKey;
+  readonly requestLogs: RegionLogs;
   /** Fails the calls in flight, so that the roles close without waiting for them. */
   disconnect(): Promise<void>;
 }
@@ -75,6 +78,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     ],
   });
   store = link.store;
+  link.regions.offer('requests', () => parts.ownRequests);
   const report = { ...link, clock };
   meterRegions(report, metrics);
   const linkCalls: LinkCalls = link.controlPlaneCalls;
@@ -93,6 +97,11 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     },
     refresh: () => board.refresh(),
     key: link.key,
+    requestLogs: {
+      names: () => link.regions.list().map(({ name }) => name),
+      isReachable: (region) => link.regions.isReachable(region),
+      of: (region) => link.regions.of<RegionPeer>(region, 'requests', { urgent: true }),
+    },
     disconnect: link.disconnect,
   };
 }
