@@ -10,6 +10,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, URL>
     user: new URL('./commands/users/user.ts', import.meta.url),
     quota: new URL('./commands/buckets/quota.ts', import.meta.url),
     disk: new URL('./commands/disks/disk.ts', import.meta.url),
+    access: new URL('./commands/users/access.ts', import.meta.url),
     apply: new URL('./commands/tenants.ts', import.meta.url),
     export: new URL('./commands/tenants.ts', import.meta.url),
     verify: new URL('./commands/verify.ts', import.meta.url),

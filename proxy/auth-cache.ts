@@ -102,7 +102,7 @@ export function cacheAuthenticator(
           },
         }),
     hasUser: async (projectId, name) => (await inner.hasUser?.(projectId, name)) === true,
-    findUser: async (userId, projectId) => await inner.findUser?.(userId, projectId),
+    ...(inner.findUser && { findUser: async (...user) => await inner.findUser?.(...user) }),
     isProjectOpen: async (id) => {
       if (recent(open, id) === true) return true;
       const before = generation;

@@ -1,4 +1,5 @@
 /** What S3 and Swift need from an identity service, which `server/` provides. */
+import type { Parent } from '#common/credentials';
 
 type Grounds = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
@@ -25,6 +26,8 @@ export interface Identity {
   readonly permits?: (line: RequestLine) => boolean;
   /** For a token that an access key obtained: the key's SHA-256, in hexadecimal. */
   readonly accessKeyHash?: string;
+  /** For a token: the user and the credential of its login, if that is known. */
+  readonly login?: Parent;
   /** Milliseconds since 1970; undefined for keys that do not expire. */
   readonly expiresMs: number | undefined;
   /** IAM policies as JSON, which replace roles. Absent for Keystone users. */
@@ -120,8 +123,15 @@ export interface Authenticator {
   findOwner?(query: OwnerQuery): Promise<Owner | undefined>;
   /** Whether an enabled user of this name has a role in the project. */
   hasUser?(projectId: string, name: string): Promise<boolean>;
-  /** Undefined unless the user is enabled and has a role in the project. */
-  findUser?(userId: string, projectId: string): Promise<Identity | undefined>;
+  /**
+   * Undefined unless the user is enabled, has a role in the project if one is given, and the
+   * credential of `login` still works.
+   */
+  findUser?(
+    userId: string,
+    projectId: string | undefined,
+    login?: Parent,
+  ): Promise<Identity | undefined>;
   /** Whether the project and its ancestors exist and are enabled. IAM keys are valid only then. */
   isProjectOpen(id: string): Promise<boolean>;
   /** False while a revocation may have been missed. Caches must be bypassed then. */
@@ -151,3 +161,7 @@ export function memberOf(projectId: string): Identity {
     expiresMs: undefined,
   };
 }
+
+/** The parent of the credentials that this caller creates. */
+export const parentOf = ({ login, userId, projectId }: Identity): Parent =>
+  login ?? { userId, ...(projectId !== undefined && { projectId }) };

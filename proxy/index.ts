@@ -21,6 +21,7 @@ export {
   type RestoreStatus,
 } from './admin/bucket-restores.ts';
 export { type BucketSettings, bucketSettings, type PublicBlock } from './admin/bucket-settings.ts';
+export { linkAdmin } from './admin/link-admin.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
 export { type RequestRecord, type RequestStream, requestStreams } from './request-log/blocks.ts';

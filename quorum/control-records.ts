@@ -20,6 +20,7 @@ export type RecordKind =
   | 'volume-mirror'
   | 'database-log'
   | 'lost-log'
+  | 'revocation'
   | 'region';
 
 export class ControlRecords<S extends TSchema> {

@@ -18,7 +18,10 @@ interface Parts {
   readonly regions: { findFormerCopies(signal: AbortSignal): Promise<void> };
   readonly 'host-registry': { importHostList(): Promise<void> };
   readonly network: { prepareVipPorts(): Promise<void> };
-  readonly volume: { recordLocalDurability(): Promise<void> };
+  readonly volume: {
+    recordLocalDurability(): Promise<void>;
+    readonly credentials: { recordCreators(): Promise<void> };
+  };
 }
 
 interface Context {
@@ -93,6 +96,13 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
     part: 'storage',
     inBackground: true,
     run: (storage, { signal }) => storage.endUpgrade(signal),
+  },
+  {
+    number: 9,
+    name: 'Store the creator of each export beside its secret',
+    part: 'volume',
+    inBackground: true,
+    run: ({ credentials }) => credentials.recordCreators(),
   },
 ];
 

@@ -50,7 +50,10 @@ export class Attachments {
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
     const { volume, mode = 'rw', note = '', id = randomUuid(random), multiattach } = request;
-    const { snapshot } = request;
+    const { snapshot, record } = request;
+    const held = record !== undefined && { record };
+    if (request.replaces === true)
+      return this.withSecrets(await this.change(volume, id, (row) => ({ ...row, ...held })));
     if (!idPattern.test(id) || note.length > 1024) {
       const message = 'An attachment ID may contain only letters, digits, - and _';
       throw new Failure('invalid', 'bad-attachment', message);
@@ -63,6 +66,7 @@ export class Attachments {
       createdUs: clock.nowUs(),
       nonce: randomHex(random, 16),
       multiattach: multiattach ?? false,
+      ...held,
     };
     let stored = row;
     await tables.update(
@@ -70,8 +74,9 @@ export class Attachments {
       (present) => {
         stored = present === undefined ? row : decodeRow(present.meta);
         const isCurrent = multiattach === undefined || multiattach === stored.multiattach;
-        if (present !== undefined && isCurrent) return 'keep';
-        stored = { ...stored, multiattach: row.multiattach };
+        const isHeld = record === undefined || stored.record !== undefined;
+        if (present !== undefined && isCurrent && isHeld) return 'keep';
+        stored = { ...held, ...stored, multiattach: multiattach ?? stored.multiattach };
         return { meta: encodeRow(stored), bytes: 0, body: Buffer.alloc(0) };
       },
       forReading,
@@ -140,6 +145,10 @@ export class Attachments {
   async list(volume: string): Promise<Attachment[]> {
     const rows = await exportAttachments(this.options.tables, volume);
     return rows.map((text) => withoutNonces(decodeRow(Buffer.from(text))));
+  }
+
+  async findRecord(volume: string, id: string): Promise<string | undefined> {
+    return (await this.find(volume, id))?.record;
   }
 
   async revoke(volume: string, id: string): Promise<void> {
@@ -234,8 +243,10 @@ export const missingAttachment = (volumeId: string, attachment: string) =>
     { facts: { volumeId, attachment } },
   );
 
-function withoutNonces({ id, volume, mode, note, createdUs, snapshot }: AttachmentRow): Attachment {
-  return { id, volume, mode, note, createdUs, ...(snapshot !== undefined && { snapshot }) };
+function withoutNonces(row: AttachmentRow): Attachment {
+  const { id, volume, mode, note, createdUs, snapshot, record } = row;
+  const optional = { ...(snapshot !== undefined && { snapshot }), ...(record && { record }) };
+  return { id, volume, mode, note, createdUs, ...optional };
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
@@ -269,6 +280,7 @@ function decodeRow(meta: Buffer): AttachmentRow {
     createdUs: fields.whole('createdUs'),
     nonce: fields.text('nonce'),
     ...(next === undefined ? {} : { next }),
+    ...(json.record !== undefined && { record: fields.text('record') }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
     ...(json.generation !== undefined && { generation: fields.whole('generation') }),

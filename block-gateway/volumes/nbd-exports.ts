@@ -1,14 +1,14 @@
 /**
  * Maps NBD export names to volumes and authorizes clients:
  *   - A network client presents an attachment's secret or pre-shared key, which is valid only for
- *     that volume, and only while its project has access.
+ *     that volume, and only while its project and its holder have access.
  *   - The operator's unix socket accepts a volume ID, `VOLUME@SNAPSHOT`, or a retained time such as
  *     `VOLUME@2026-11-28T08:00:00Z`.
  *   - A compute host's socket accepts the secrets of attachments whose guests run on that host.
  * A forbidden export is indistinguishable from a missing one.
  */
 
-import { Failure, isFailure } from '#common';
+import { Failure, inParallel, isFailure } from '#common';
 import { dirtyBitmapPrefix, dirtyFlag } from '#common/nbd/protocol';
 import { missingVolume } from '../engine/head/head-row.ts';
 import type {
@@ -55,7 +55,8 @@ export interface VolumeExportsOptions {
 }
 
 export interface ProjectAccess {
-  mayConnect(project: string): Promise<boolean>;
+  /** `record` is that of the client's attachment. */
+  mayConnect(project: string, record: string | undefined): Promise<boolean>;
   /** Calls `listener` whenever an answer may have changed. */
   onChange(listener: () => Promise<void>): void;
 }
@@ -71,12 +72,14 @@ interface Granted {
   readonly generation?: number | undefined;
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
+  readonly record?: string;
   readonly readOnly: boolean;
 }
 
 type Opened = NbdAttachment & { readonly writer?: NbdWriter };
 
 const contextsMax = 64;
+const checksInFlightMax = 16;
 /** Snapshot IDs contain no colon, so they never match. */
 const instant = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?Z$/;
 
@@ -107,9 +110,19 @@ class VolumeExports implements NbdExports {
 
   private async cutRefused(projects: ProjectAccess): Promise<void> {
     const connections = [...this.cuts.values()].flatMap((ofVolume) => [...ofVolume]);
-    for (const [project, own] of Map.groupBy(connections, ([, by]) => by.project))
-      if (project !== undefined && !(await projects.mayConnect(project)))
-        for (const [cut] of own) cut();
+    const isRefused = async ({ project, volume, attachment }: Granted) => {
+      if (project === undefined) return false;
+      if (!(await projects.mayConnect(project, undefined))) return true;
+      // The attachment may have been handed over since the client connected.
+      const now = attachment && (await this.volumes.attachments.findRecord(volume, attachment));
+      return !!now && !(await projects.mayConnect(project, now));
+    };
+    // A volume that cannot be read must not keep the later connections open.
+    const errors: unknown[] = [];
+    await inParallel(connections, checksInFlightMax, async ([cut, by]) => {
+      if (await isRefused(by).catch((error: unknown) => void errors.push(error))) cut();
+    });
+    if (errors.length > 0) throw errors[0];
   }
 
   async find(name: string, client: NbdClient): Promise<NbdExportInfo | undefined> {
@@ -254,7 +267,8 @@ class VolumeExports implements NbdExports {
     const info = await this.volumes.get(granted.volume).catch((error: unknown) => {
       if (!isFailure(error, 'missing')) throw error;
     });
-    const isAllowed = info !== undefined && (await projects.mayConnect(info.project));
+    const isAllowed =
+      info !== undefined && (await projects.mayConnect(info.project, granted.record));
     return isAllowed ? { ...granted, project: info.project } : undefined;
   }
 
@@ -406,6 +420,7 @@ function grantOf(known: AuthenticatedAttachment): Granted {
     multiattach,
     generation,
     ...point,
+    ...(known.record && { record: known.record }),
     readOnly: mode === 'ro',
   };
 }

@@ -154,6 +154,8 @@ export interface Attachment {
   /** Free text, such as a server ID or host. */
   readonly note: string;
   readonly createdUs: number;
+  /** Who holds its secret (docs/formats/credential-record.md). The gateway only passes it on. */
+  readonly record?: string;
 }
 
 /** Returned by `attach` and `credentials`, but not in listings. */
@@ -174,6 +176,10 @@ export interface AttachRequest {
   /** Serves this snapshot, read-only. */
   readonly snapshot?: string;
   readonly note?: string;
+  /** An existing attachment keeps a record that it has. */
+  readonly record?: string;
+  /** Changes only the record, and fails if the attachment is missing. */
+  readonly replaces?: boolean;
   /** It may write beside other clients. If given, it also changes an existing attachment. */
   readonly multiattach?: boolean;
 }

@@ -15,7 +15,7 @@ const scope = {
 };
 
 /** The call applies the bucket's policy to the requester, as S3 would. */
-function bucketOf(request: ApiRequest<Caller, unknown>) {
+export function bucketOf(request: ApiRequest<Caller, unknown>) {
   const { caller, params, headers, remoteAddress: address, isSecure } = request;
   const { referer, 'user-agent': agent } = headers;
   const ofConditions = { ...(referer && { referer }), ...(agent && { 'user-agent': agent }) };

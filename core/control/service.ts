@@ -15,6 +15,7 @@ import { bucketRoutes } from './buckets.ts';
 import { type HostDrainer, hostRoutes } from './cloud/hosts.ts';
 import { type OperatorCall, withOperatorErrors } from './cloud/operator-calls.ts';
 import { cloudRoutes } from './cloud/routes.ts';
+import { credentialRoutes } from './credentials.ts';
 import { controlFailures } from './failures.ts';
 import { journalRoutes } from './journal.ts';
 import { type MeParts, meRoutes } from './me.ts';
@@ -58,6 +59,7 @@ export function controlRoutes(parts: ControlParts): Route<Caller>[] {
     ...replicationRoutes(call, parts.ask),
     bucketTrafficRoute(call),
     ...bucketRoutes(call),
+    ...credentialRoutes(call),
     ...tenantRoutes(call),
     ...searchRoutes(parts),
     ...usageRoutes(parts.listUsage),

@@ -98,6 +98,8 @@ export class IdentityCore {
   readonly caller = new AsyncLocalStorage<AuthorizationSnapshot | undefined>();
   /** Set in a joined region, where the home region commits each change. */
   replicate: IdentityCore['commit'] | undefined;
+  /** False in a joined region other than the home. */
+  isHome = async (): Promise<boolean> => !this.formerNames.isJoined;
   /** The home region has not stored `ownUrls` yet, so they override the stored URLs. */
   isCatalogPending = false;
   private readonly collected = new WeakMap<Tx, IdentityEvent[]>();

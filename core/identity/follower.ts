@@ -9,3 +9,4 @@ export {
 export type { IdentitySource } from './identity.ts';
 export { mayRequest } from './rules/access-rules.ts';
 export type { Context } from './rules/context.ts';
+export { parentOfToken } from './rules/parents.ts';

@@ -1,4 +1,5 @@
 /** The interface of identity for other modules. */
+import type { CredentialRecord } from '#common/credentials';
 import type { MountableService, PolicyRules } from '#core/api';
 import { type Account, Accounts, type NewAccount } from './accounts.ts';
 import { Authenticator, type IssuedToken } from './authenticate/authenticator.ts';
@@ -22,6 +23,7 @@ import { Directories } from './directory/directories.ts';
 import { identityFailure } from './failures.ts';
 import { FederatedLogIns, type SignOnClients } from './federation/federated-log-in.ts';
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
+import { HeldCredentials } from './held-credentials.ts';
 import { startKeyUsePruning } from './key-use-pruning.ts';
 import { OperatorIdentity } from './operator-identity.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
@@ -29,8 +31,10 @@ import { type ProjectSummary, projectSummaries } from './project-summaries.ts';
 import { discardNotes } from './regions/history.ts';
 import type { RegionLink } from './regions/region-link.ts';
 import type { IdentityReplication } from './regions/replication.ts';
+import { RevocationLog, type RevocationStore } from './revocation-log.ts';
 import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 import { isProjectOpen } from './rules/context.ts';
+import { parentOfToken } from './rules/parents.ts';
 import { effectiveRoles } from './rules/roles.ts';
 import { findS3Access, type KeyPair, type S3Access } from './rules/s3-keys.ts';
 import { identityService } from './service.ts';
@@ -55,6 +59,12 @@ export interface Identity {
   readonly service: MountableService;
   readonly source: IdentitySource;
   readonly operator: OperatorIdentity;
+  readonly credentials: HeldCredentials;
+  /** The record of a credential that the token's user creates now. */
+  newRecord(token: string): Promise<CredentialRecord>;
+  /** The record that a delegation of release 0.7 stands for. It names only the user. */
+  recordOfDelegation(delegation: string): Promise<CredentialRecord>;
+  revocationLog(store: RevocationStore): RevocationLog;
   /** Call at every start. Initializes an empty database (true), and publishes the endpoints. */
   bootstrap(
     admin: AdminCredentials,
@@ -79,18 +89,6 @@ export interface Identity {
   limitDelegation(delegation: string, bound: string): string;
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
-  /**
-   * The roles that its user has now in its scope, even if the login's credential has ended.
-   * Undefined once the user is deleted or disabled, or has none there.
-   */
-  rolesOf(delegation: string): Promise<
-    | {
-        readonly projectId: string | undefined;
-        readonly names: readonly string[];
-        readonly areUnchanged: boolean;
-      }
-    | undefined
-  >;
   s3Secret(accessKey: string): Promise<S3Access | undefined>;
   findOwner(query: { readonly id: string }): Promise<ProjectOwner | undefined>;
   /** Looks a project up in the default domain. */
@@ -150,6 +148,31 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       options.policy ?? {},
     ),
     operator,
+    credentials: new HeldCredentials(core, contexts),
+    newRecord: async (token) => {
+      const info = await tokens.validate(token);
+      if (info === undefined) throw identityFailure('unauthorized');
+      const roles = info.roles.map(({ name }) => name);
+      return {
+        parent: parentOfToken(info),
+        roles,
+        createdAtMs: Math.floor(core.clock.nowUs() / 1000),
+      };
+    },
+    recordOfDelegation: async (delegation) => {
+      const { userId, scope, federated, trustId, roleIds } = parseAuthorizationSnapshot(
+        current(delegation),
+      );
+      const project = scope.kind === 'project' && { projectId: scope.projectId };
+      const parent = {
+        userId,
+        ...project,
+        ...(federated && { federated }),
+        ...(trustId && { trustId }),
+      };
+      return { parent, roles: (await core.facts.find('role', roleIds)).map(({ name }) => name) };
+    },
+    revocationLog: (store) => new RevocationLog(core, store),
     source: {
       publishIdentity: async (how) => core.publisher?.[how](),
       logIn: (projectUser, password) => accounts.logIn(projectUser, password),
@@ -178,20 +201,6 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     limitDelegation: (delegation, bound) => limitDelegation(current(delegation), current(bound)),
     memberDelegation,
     userOfDelegation,
-    rolesOf: async (delegation) => {
-      const { userId, scope, federated, trustId, roleIds } = parseAuthorizationSnapshot(
-        current(delegation),
-      );
-      const query = { userId, scope, ...(federated && { federated }), ...(trustId && { trustId }) };
-      const roles = (await contexts.resolve(query))?.roles;
-      return (
-        roles && {
-          projectId: scope.kind === 'project' ? scope.projectId : undefined,
-          names: roles.map(({ name }) => name),
-          areUnchanged: roleIds.every((id) => roles.some((role) => role.id === id)),
-        }
-      );
-    },
     s3Secret: (accessKey) => findS3Access(core, contexts, accessKey),
     findOwner: ({ id }) => findProject(core.facts, id),
     projectId: (name) => accounts.findId(core.db, 'project', name),

@@ -18,6 +18,7 @@ export type { ProjectSummary } from './project-summaries.ts';
 export { regionId } from './regions/former-names.ts';
 export type { RegionLink, RegionView } from './regions/region-link.ts';
 export type { IdentityReplication } from './regions/replication.ts';
+export type { RevocationLog } from './revocation-log.ts';
 export { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 export type { Context } from './rules/context.ts';
 export type { KeyPair } from './rules/s3-keys.ts';

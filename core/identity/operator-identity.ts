@@ -19,7 +19,7 @@ import { insertProject } from './resources/projects/project-rows.ts';
 import { removeActor } from './resources/removal.ts';
 import { users } from './resources/rows.ts';
 import { assignmentsOfUser, effectiveRoles } from './rules/roles.ts';
-import { keyPairOf, keyTypes, suspendedKeyType } from './rules/s3-keys.ts';
+import { keyPairOf, keyTypes, suspendedKeyType, withSuspender } from './rules/s3-keys.ts';
 import type { CredentialRow } from './tables.ts';
 
 export interface Named {
@@ -312,7 +312,10 @@ export class OperatorIdentity {
       if (row === undefined) return undefined;
       await transaction
         .updateTable('identity_credential')
-        .set({ type: isSuspended ? suspendedKeyType : 'ec2' })
+        .set({
+          type: isSuspended ? suspendedKeyType : 'ec2',
+          extra: withSuspender(row.extra, undefined),
+        })
         .where('id', '=', row.id)
         .execute();
       const { name } = await this.get('user', row.user_id, transaction);

@@ -28,7 +28,7 @@ export interface RecoveryParts {
   releaseLifecycle(): Promise<void>;
 }
 
-const repairEvent = 'recovery.repair';
+export const repairEvent = 'recovery.repair';
 const pageRows = 1_000;
 
 export class Recovery {

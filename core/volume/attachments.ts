@@ -81,12 +81,12 @@ export async function reserve(
 export const isMultiattach = async (core: VolumeCore, id: string): Promise<boolean> =>
   (await findRow(core.db, 'volume', id))?.multiattach === 1;
 
-/** `creator` is the user of the API who receives the credentials. */
+/** `record` names the user of the API who receives the credentials. */
 export async function connect(
   core: VolumeCore,
   row: AttachmentRow,
   connector: Connector,
-  creator?: string,
+  record?: string,
 ): Promise<AttachmentRow> {
   if (isExport(row))
     throw volumeFailure('refused', {
@@ -104,6 +104,7 @@ export async function connect(
     mode,
     note: [row.server_id, host].filter(Boolean).join(' on '),
     multiattach: await isMultiattach(core, row.volume_id),
+    ...(record && { record }),
   });
   const protocol = await chooseProtocol(core, row, connector);
   const connection = {
@@ -120,7 +121,7 @@ export async function connect(
     const changes = {
       ...connection,
       stage: now.stage === 'reserved' ? 'attaching' : now.stage,
-      export_creator: now.export_creator ?? creator ?? null,
+      record_json: now.record_json ?? record ?? null,
     };
     await updateRows(transaction, 'volume_attachment', { id: row.id }, changes);
     return { ...now, ...changes };

@@ -3,6 +3,7 @@
  * implements `VolumeEngine`, whose calls are idempotent for the same ID.
  */
 
+import type { CredentialRecord, CredentialState } from '#common/credentials';
 import type { SparseBytes } from '#common/system/sparse';
 import type { ImageSource, NewImage, SourceObject, SourceReader } from '#core/api';
 
@@ -80,6 +81,8 @@ export interface EngineCredentials {
   readonly tlsExportName: string;
   readonly pskIdentity: string;
   readonly pskKey: string;
+  /** A `CredentialRecord` as JSON. */
+  readonly record?: string;
 }
 
 export interface EngineBackupStore {
@@ -285,6 +288,10 @@ export interface VolumeEngine {
     readonly multiattach?: boolean;
     /** Serves this snapshot, read-only. */
     readonly snapshot?: string;
+    /** An existing attachment keeps a record that it has. */
+    readonly record?: string;
+    /** Changes only the record, and fails if the attachment is missing. */
+    readonly replaces?: boolean;
   }): Promise<EngineCredentials>;
   credentials(volume: string, attachment: string): Promise<EngineCredentials>;
   detach(volume: string, attachment: string, options?: { readonly force?: boolean }): Promise<void>;
@@ -382,19 +389,11 @@ export interface Projects {
   exists(projectId: string): Promise<boolean>;
 }
 
-/** The creators of exports. A `creator` is a text that names a user and a scope. */
+/** The holders of exports, attachments and transfer offers. */
 export interface Users {
-  creatorOf(token: string): Promise<string>;
-  /** Undefined once the user is deleted or disabled, or has no role there. */
-  rolesOf(creator: string): Promise<
-    | {
-        readonly projectId: string | undefined;
-        readonly names: readonly string[];
-        readonly areUnchanged: boolean;
-      }
-    | undefined
-  >;
-  isProjectOpen(projectId: string): Promise<boolean>;
-  /** Returns the function that removes the listener. */
-  onChanged(listener: () => void): () => void;
+  newRecord(token: string): Promise<CredentialRecord>;
+  /** Release 0.7 stored the creator of an export as a delegation. */
+  recordOfDelegation(delegation: string): Promise<CredentialRecord>;
+  /** For a credential of a volume in this project. */
+  stateOf(record: CredentialRecord, projectId: string): Promise<CredentialState>;
 }

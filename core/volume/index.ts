@@ -30,4 +30,5 @@ export { parseSchedule, planPruning } from './schedules/schedule.ts';
 export type { ScheduleView } from './schedules/schedule-rows.ts';
 export { volumeSettings } from './settings.ts';
 export { currentVolumeUsage } from './status/usage.ts';
+export type { VolumeCredentials } from './volume-credentials.ts';
 export { type BlockStorage, createBlockStorage } from './volume-service.ts';

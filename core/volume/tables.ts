@@ -107,6 +107,8 @@ export type AttachmentRow = {
   readonly export_snapshot?: string | null | undefined;
   /** `operator`, or a creator of `Users`, also for a connector's attachment. Unknown up to 0.6. */
   readonly export_creator?: string | null | undefined;
+  /** A copy of the `CredentialRecord` in the engine. It replaces `export_creator`. */
+  readonly record_json?: string | null | undefined;
   readonly created_at_us: number;
   readonly attached_at_us: number | null;
 };
@@ -168,6 +170,8 @@ export type TransferRow = {
   readonly no_snapshots: number;
   readonly source_project_id: string;
   readonly created_at_us: number;
+  /** A `CredentialRecord`. Null for an offer of release 0.7. */
+  readonly record_json: string | null;
 };
 
 export type GroupTypeRow = {

@@ -2,7 +2,6 @@
 
 import type { MountableService, ServerVolumes } from '#core/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
-import { ExportCreators } from './exports/export-creators.ts';
 import { volumeFailure } from './failures.ts';
 import { volumesForServers } from './for-servers.ts';
 import { KeptData } from './kept-data.ts';
@@ -14,6 +13,7 @@ import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.
 import { Scheduler } from './schedules/scheduler.ts';
 import { type Authenticate, volumeService } from './service.ts';
 import { withStuckMessage } from './status/operations.ts';
+import { VolumeCredentials } from './volume-credentials.ts';
 import { consistentType } from './volume-details.ts';
 import { backupWorkflows } from './workflows/backups.ts';
 import { volumeWorkflows } from './workflows/change-volume.ts';
@@ -42,7 +42,7 @@ export interface BlockStorage {
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
   readonly keptData: KeptData;
-  readonly exportCreators: ExportCreators;
+  readonly credentials: VolumeCredentials;
   /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
   /** Starts the mirrors at its first call. Fails in a cloud that has joined no region. */
@@ -87,7 +87,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     recordLocalDurability: () => recordLocalDurability(core),
     scheduler: new Scheduler(core),
     keptData: new KeptData(core),
-    exportCreators: new ExportCreators(core),
+    credentials: new VolumeCredentials(core),
     onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,
     close: async () => (await mirrors)?.close(),

@@ -1,7 +1,5 @@
 /** What the database records about the users of a volume. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { updateRows } from '#core/state';
-import type { VolumeTables } from './tables.ts';
 import { lastingUsers, projects, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
 let cloud: VolumeCloud;
@@ -78,55 +76,4 @@ test('a writer that appears after the request stops the revert', async () => {
     'may only be idle',
   );
   expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
-});
-
-const roles = (projectId: string, ...names: string[]) => ({
-  projectId,
-  names,
-  areUnchanged: false,
-});
-
-test.each([
-  ['is gone', undefined, true, false],
-  ['is only a reader now', roles(projects.one, 'reader'), true, false],
-  ['was an administrator of another project', roles('other', 'member'), true, false],
-  ['has lost another role', roles(projects.one, 'member'), true, true],
-  ['is in a disabled project', undefined, false, true],
-])('an export whose creator %s', async (_what, now, isOpen, stays) => {
-  const { id, add, credentials } = await newVolume();
-  await add(201, { name: 'kvm' });
-  Object.assign(users, { rolesOf: async () => now, isProjectOpen: async () => isOpen });
-  await cloud.exportCreators.step();
-  expect(credentials()).toEqual(stays ? ['kvm'] : []);
-  const { messages } = (await ask(200, 'GET', `/messages?resource_uuid=${id}`)).body;
-  expect(messages).toHaveLength(stays ? 0 : 1);
-});
-
-test.each([
-  ['a host', {}, 0],
-  ['a server', { instance_uuid: '0b8f7a52-6c1e-4d3a-9f20-5e4c3b2a1d00' }, 1],
-])('the attachment of %s, when its creator is gone', async (_what, server, left) => {
-  const [one, old] = [await newVolume(), await newVolume()];
-  const connector = { host: 'kvm' };
-  const attachment = { volume_uuid: one.id, connector, ...server };
-  await ask(200, 'POST', '/attachments', { attachment });
-  await ask(200, 'POST', `/volumes/${old.id}/action`, {
-    'os-initialize_connection': { connector },
-  });
-  Object.assign(users, lastingUsers, { rolesOf: async () => undefined });
-  await cloud.exportCreators.step();
-  expect([one.credentials().length, old.credentials().length]).toEqual([left, 0]);
-});
-
-test('an export of an earlier release stays and is reported, until it gets a creator', async () => {
-  const { id, add, credentials } = await newVolume();
-  await add(201, { name: 'old' });
-  const db = cloud.state.db.$extendTables<VolumeTables>();
-  await updateRows(db, 'volume_attachment', { volume_id: id }, { export_creator: null });
-  Object.assign(users, lastingUsers, { rolesOf: async () => undefined });
-  await cloud.exportCreators.step();
-  expect(credentials()).toEqual(['old']);
-  expect(await cloud.exportCreators.notes()).toEqual([expect.stringContaining(`${id} --id old`)]);
-  await add(201, { name: 'old' });
-  expect(await cloud.exportCreators.notes()).toEqual([]);
 });

@@ -25,13 +25,14 @@ export interface S3Key {
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
   readonly is_suspended: boolean;
+  readonly suspended_by?: 'holder' | 'administrator';
   readonly credential_id: string;
 }
 
 export const isExpired = ({ expires_at }: S3Key): boolean =>
   expires_at !== null && dateOf(expires_at).getTime() <= Date.now();
 
-/** The key for client configurations and IAM requests: the one that stays valid longest. */
+/** The key for client configurations: the one that stays valid longest. */
 export const findUsableKey = (keys: readonly S3Key[] = []): S3Key | undefined =>
   keys.find((key) => key.expires_at === null && !key.is_suspended) ??
   keys

@@ -1,56 +1,20 @@
-/** IAM users. IAM accepts no token, so requests are signed with one of the user's S3 keys. */
+/** IAM users, whom the session's token administers. */
 
-import { hmac } from '@noble/hashes/hmac.js';
-import { sha256 } from '@noble/hashes/sha2.js';
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { p } from '../i18n/pages.ts';
 import { Collection, type Named } from '../live/collection.ts';
-import { findUsableKey, type S3Key, s3Keys } from './access.ts';
+import type { S3Key } from './access.ts';
 import { fetchXml, xmlAll, xmlText, xmlTexts } from './buckets/requests.ts';
-import { currentSession } from './session.ts';
 
 export type AccessKey = Pick<S3Key, 'access' | 'secret'>;
 
-const digestOf = (text: string): string => bytesToHex(sha256(utf8ToBytes(text)));
-
-/** Signature Version 4, for the path that the API sees behind the dashboard's `/api`. */
-function signedHeaders({ access, secret }: AccessKey, body: string): Record<string, string> {
-  const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
-  const scope = [time.slice(0, 8), currentSession.value?.s3.region ?? '', 'iam', 'aws4_request'];
-  const names = 'host;x-amz-date';
-  const canonical = [
-    'POST',
-    '/s3/',
-    '',
-    `host:${location.host}`,
-    `x-amz-date:${time}`,
-    '',
-    names,
-    digestOf(body),
-  ].join('\n');
-  const toSign = ['AWS4-HMAC-SHA256', time, scope.join('/'), digestOf(canonical)].join('\n');
-  const signature = [...scope, toSign].reduce<Uint8Array>(
-    (key, text) => hmac(sha256, key, utf8ToBytes(text)),
-    utf8ToBytes(`AWS4${secret}`),
-  );
-  return {
-    Authorization: `AWS4-HMAC-SHA256 Credential=${access}/${scope.join('/')}, SignedHeaders=${names}, Signature=${bytesToHex(signature)}`,
-    'Content-Type': 'application/x-www-form-urlencoded',
-    'x-amz-content-sha256': digestOf(body),
-    'x-amz-date': time,
-  };
-}
-
-export async function iam(
+export function iam(
   action: string,
   parameters: Readonly<Record<string, string>> = {},
 ): Promise<Element> {
-  const key = findUsableKey(await s3Keys.get());
-  if (key === undefined) throw new Error(p.access.needsKey);
   const body = String(
     new URLSearchParams({ Action: action, Version: '2010-05-08', ...parameters }),
   );
-  return fetchXml('/api/s3/', { method: 'POST', body, headers: signedHeaders(key, body) });
+  const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
+  return fetchXml('/api/s3/', { method: 'POST', body, headers });
 }
 
 export interface IamUser extends Named {

@@ -1,9 +1,9 @@
 /**
- * Ends the links to a bucket: temporary URLs, presigned URLs and signed forms. No link is stored,
+ * Ends the links to a bucket: temporary URLs, presigned URLs and signed forms. Most are not stored,
  * so the bucket records what they were signed with, and when (docs/formats/object-row.md).
  */
 import { hash } from 'node:crypto';
-import { Type } from 'typebox';
+import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Fields } from '../fields.ts';
 import type { Container } from './container-service.ts';
@@ -27,6 +27,9 @@ const Ended = Type.Object({
 /** Every request may read the row, so the oldest keys are forgotten. */
 const endedKeysMax = 32;
 
+const sharedField = 'share-links';
+const Shared = Type.Object({ id: Type.String(), untilMs: Type.Number(), endedMs: Type.Number() });
+
 function endedOf({ [endedField]: text }: Fields) {
   return text === undefined ? undefined : Value.Parse(Ended, JSON.parse(text));
 }
@@ -42,11 +45,27 @@ export function withLinksEnded(
     atMs: Math.max(atMs, before?.atMs ?? 0),
     keys: [...new Set(newestFirst)].slice(0, endedKeysMax),
   };
+  const { [sharedField]: _, ...rest } = system;
   const kept = Object.entries(metadata).filter(([name]) => !signingKeyNames.includes(name));
   return {
     metadata: Object.fromEntries(kept),
-    system: { ...system, [endedField]: JSON.stringify(ended) },
+    system: { ...rest, [endedField]: JSON.stringify(ended) },
   };
+}
+
+/** The share links since the last ending. A link works only while it names this `id`. */
+export function shareLinksOf(bucket: BucketFields): Static<typeof Shared> | undefined {
+  const text = bucket.system[sharedField];
+  const shared = text === undefined ? undefined : Value.Parse(Shared, JSON.parse(text));
+  // Release 0.7 leaves the field when it ends the links.
+  return shared?.endedMs === (linksEndedMs(bucket) ?? 0) ? shared : undefined;
+}
+
+/** `newId` is used if the bucket has had no share link since the last ending. */
+export function withShareLink(bucket: BucketFields, newId: string, expiresMs: number): Fields {
+  const { id = newId, untilMs = 0 } = shareLinksOf(bucket) ?? {};
+  const shared = { id, untilMs: Math.max(untilMs, expiresMs), endedMs: linksEndedMs(bucket) ?? 0 };
+  return { ...bucket.system, [sharedField]: JSON.stringify(shared) };
 }
 
 /** What was signed with an access key up to this time is void. */

@@ -1,6 +1,7 @@
 /** The caller and the accounts it owns. As in Swift, a project's operators own its accounts. */
 
 import { defaultsOf } from '#common';
+import type { Container } from '#objects';
 import { accountOf, type Identity } from '../authenticator.ts';
 import type { Exchange } from '../exchange.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/settings.ts';
@@ -19,6 +20,8 @@ export interface Grant {
   readonly prefix?: string;
   /** For a temporary URL or a form. */
   readonly signer?: Signer;
+  /** Whether the bucket has ended this link. Asked for every bucket that the request reaches. */
+  isEndedFor?(bucket: Container): boolean;
   /** The secret of a volume export, in place of a signature. */
   readonly isExport?: boolean;
 }

@@ -54,6 +54,7 @@ const declarations = {
   publish: { actions: [...opening, 's3:PutBucketWebsite'] },
   unpublish: { actions: [...opening, 's3:DeleteBucketWebsite'] },
   'allow-v2-links': { actions: opening },
+  share: { actions: ['swift:PutSigningKey'] },
   'end-links': { actions: ['s3:PutBucketAcl'] },
 } satisfies Record<string, Declaration>;
 

@@ -182,7 +182,8 @@ test("a container's key ends with the role of the user who set it", async () => 
     await byLink('left', 'of tom'),
     (await swift('HEAD', '/left', 'ann')).headers.get(name),
   ];
-  expect(await tried()).toEqual([200, 'of tom']);
+  expect(await tried()).toEqual([200, null]);
+  expect((await swift('HEAD', '/left', 'tom')).headers.get(name)).toBe('of tom');
   users.set('tom', ['blue', 'reader']);
   expect(await tried()).toEqual([401, null]);
   users.delete('tom');

@@ -158,7 +158,8 @@ function decideSigned(
   const isInScope =
     grant.account === resource.account &&
     (grant.container === undefined || grant.container === resource.bucket?.name);
-  return isInScope && includes(set, action)
-    ? allow({ by: 'table', set, entry: grant.container ?? grant.account })
-    : refuse('outside-signature');
+  if (!isInScope || !includes(set, action)) return refuse('outside-signature');
+  if (resource.bucket !== undefined && grant.isEndedFor?.(resource.bucket) === true)
+    return refuse('links-ended');
+  return allow({ by: 'table', set, entry: grant.container ?? grant.account });
 }

@@ -75,6 +75,7 @@ export type Rule =
   | 'not-trusted'
   | 'outside-session'
   | 'outside-signature'
+  | 'links-ended'
   | 'access-rules'
   | 'public-access-blocked'
   | 'old-versions'

@@ -106,7 +106,7 @@ export function bucketAdmin(
       uploads,
       bytes,
       quota: quotaIn(container.metadata),
-      public: publicLevelOf(container, ofAccount),
+      public: publicLevelOf(container, ofAccount, clock.nowUs() / 1000),
       versioning: versioningOf(container),
       storage_policy: container.policy,
       grants: grantsOf(container),
@@ -209,7 +209,7 @@ export function bucketAdmin(
       const [bucket, ofAccount] = await Promise.all([open(path), metadataOf(path.account)]);
       const { is_website } = optionsOf(bucket);
       return {
-        level: publicLevelOf(bucket, ofAccount),
+        level: publicLevelOf(bucket, ofAccount, clock.nowUs() / 1000),
         is_website,
         refuses_v2_links: refusesV2Links(bucket),
       };

@@ -7,6 +7,7 @@ import {
   type Fields,
   isPublicGrant,
   publicAccessField,
+  shareLinksOf,
   signingKeyNames,
   withStrangersBlocked,
 } from '#objects';
@@ -21,7 +22,7 @@ import { optionsOf } from '../s3/config/bucket-options.ts';
 export type PublicAccess = 'off' | 'read' | 'list';
 
 /**
- * - `links`: the bucket is closed, but a key signs temporary URLs for it.
+ * - `links`: the bucket is closed, but it has share links, or a key signs temporary URLs for it.
  * - `per-object`: the bucket is closed, but an object's own ACL may admit anyone.
  * - `custom`: a bucket policy or an ACL admits anyone in another way than `read` and `list`.
  */
@@ -29,11 +30,12 @@ export type PublicLevel = PublicAccess | 'links' | 'per-object' | 'custom';
 
 const publicEntries = { off: [], read: ['.r:*'], list: ['.r:*', '.rlistings'] } as const;
 
-export function publicLevelOf(bucket: Container, ofAccount: Fields): PublicLevel {
+export function publicLevelOf(bucket: Container, ofAccount: Fields, nowMs = 0): PublicLevel {
   const level = findBucketLevel(bucket);
   if (level !== undefined) return level;
   const rights = rightsOf(bucket);
   if (areAclsEnabled(rights) && !rights.publicAccess.ignorePublicAcls) return 'per-object';
+  if ((shareLinksOf(bucket)?.untilMs ?? 0) > nowMs) return 'links';
   const ofOthers = accountKeysFor(bucket, ofAccount);
   return signingKeyNames.some((name) => bucket.metadata[name] || ofOthers[name]) ? 'links' : 'off';
 }

@@ -2,7 +2,7 @@
 
 import type { Undo } from '#common';
 import type { CloudInfo } from '#core/control/calls/call-results';
-import type { ApiServer } from '#core/identity';
+import type { ApiServer, RevocationLog } from '#core/identity';
 import { followStoredBytes } from '#core/usage';
 import { databaseAccess, openSoleLog } from '#failover/database-access';
 import type { SoleLog } from '#failover/ring-log/sole-log';
@@ -28,6 +28,7 @@ import type { ServerContext } from '../process/context.ts';
 import { AdminAccess } from './admin-access.ts';
 import { accessCalls } from './calls/access-calls.ts';
 import { bucketCalls } from './calls/bucket-calls.ts';
+import { credentialCalls } from './calls/credential-calls.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
@@ -40,6 +41,7 @@ import { websiteUrls } from './calls/website-urls.ts';
 import { type ControlCore, openControlCore } from './core.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
+import { revocationLogOf, unlessStorageFails } from './recovery/follow-revocations.ts';
 import { formerProjects } from './recovery/former-projects.ts';
 import { openRegionCalls } from './regions.ts';
 import { serviceProject } from './service-project.ts';
@@ -70,6 +72,7 @@ export interface OpenedIdentity extends IdentityParts {
   readonly core: ControlCore;
   readonly traffic: ObjectTraffic;
   readonly access: AdminAccess;
+  readonly revocations: RevocationLog;
   readonly soleLog: SoleLog | undefined;
 }
 
@@ -119,6 +122,10 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   );
   await soleLog?.start(opened);
   const { identity, state, admin } = core;
+  const revocations = revocationLogOf(identity, data.tables);
+  // Before S3 and Swift listen.
+  if (folder.files.existsSync(restoreMarkerPath(folder)))
+    await unlessStorageFails(revocations.replay(), log);
   if (first !== undefined)
     await createBuckets(
       { identity, admin, objects },
@@ -154,7 +161,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   });
   if (first?.isEveryStart === true) await access.apply(first.admin);
   else if (first !== undefined) await access.remember(first.admin);
-  return { ...parts, core, traffic, access, soleLog };
+  return { ...parts, core, traffic, access, revocations, soleLog };
 }
 
 export async function openServices(
@@ -187,6 +194,12 @@ export async function openServices(
         websiteUrls({ baseAddress, settings: context.settings, objects }, bucket, endpoint),
     ),
     ...accessCalls({ identity, admin, objects }),
+    ...credentialCalls({
+      identity,
+      admin,
+      objects,
+      volumes: () => services.get('volume').credentials,
+    }),
     ...quotaCalls({ identity, quotas: core.quotas, objects }),
     ...tenantCalls({ identity, admin, quotas: core.quotas, objects }),
     ...operationCalls(core),

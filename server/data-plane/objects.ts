@@ -31,6 +31,7 @@ export interface Objects {
   readonly iamChanges: Int32Array;
   /** Like the authenticator's `isProjectOpen`, but a yes needs no quorum of members. */
   wasProjectOpen(id: string): Promise<boolean>;
+  readonly findKnownHolder: ReturnType<typeof followIdentity>['findKnownHolder'];
   projectIds(): Promise<readonly string[]>;
   /** The main thread's traffic, and what has been collected from the other workers. */
   readonly traffic: TrafficCounts;
@@ -83,6 +84,7 @@ export function openObjects(
     authenticator,
     iamChanges: context.workers?.counters.iamChanges ?? new Int32Array(1),
     wasProjectOpen: follower.wasProjectOpen,
+    findKnownHolder: follower.findKnownHolder,
     projectIds,
     traffic: new TrafficCounts(),
     identityChanged: async () => {

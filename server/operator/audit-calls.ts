@@ -36,6 +36,9 @@ const described: Partial<Record<CallName, string>> = {
   'user-password': 'set password of user',
   'user-key-suspend': 'suspend access key',
   'user-key-resume': 'resume access key',
+  'credential-hand-over': 'hand over credentials',
+  'credential-link-end': 'end share link',
+  'credential-link-create': 'create share link',
   'user-rotate-admin': 'rotate credentials of administrator',
   'user-replace-token-keys': 'replace token keys',
   'bucket-quota': 'set quota of bucket',
@@ -154,12 +157,28 @@ function subjectOf(name: CallName, args: Readonly<Record<string, unknown>>, resu
       projectId: made.project_id,
       projectName: String(made.project),
     }),
-    details: Object.fromEntries(details.flatMap(([key, value]) => detailsOf(key, value))),
+    details: Object.fromEntries([
+      ...details.flatMap(([key, value]) => detailsOf(key, value)),
+      ...credentialsIn(name, result),
+    ]),
   };
+}
+
+/** The credentials that a call has created or moved, which its arguments do not name. */
+function credentialsIn(name: CallName, result: unknown): string[][] {
+  if (name === 'credential-hand-over' && Array.isArray(result))
+    return detailsOf(
+      'ids',
+      result.map(({ id }) => id),
+    );
+  const { access_key: key, s3 } = Object(result);
+  const made = name.endsWith('-create') ? (key ?? s3?.access_key) : undefined;
+  return typeof made === 'string' ? [['key', made]] : [];
 }
 
 /** `pileus apply` changes the same resources as the other commands. */
 function typeOf(name: CallName, args: object): string | undefined {
+  if (name === 'credential-hand-over') return 'user';
   if (!name.startsWith('tenant-')) return name.split('-', 1)[0];
   return 'container' in args ? 'bucket' : name === 'tenant-project-create' ? 'project' : 'user';
 }

@@ -9,6 +9,7 @@ import {
   type IdentitySource,
   mayRequest,
   type ObjectIdentity,
+  parentOfToken,
 } from '#core/identity/follower';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
@@ -33,6 +34,7 @@ export function followIdentity(
   readonly authenticator: Authenticator;
   readonly identity: ObjectIdentity;
   wasProjectOpen(id: string): Promise<boolean>;
+  readonly findKnownHolder: IdentityFollower['findKnownHolder'];
   projectIds(): Promise<readonly string[]>;
   changed(): Promise<void>;
   forget(): void;
@@ -54,8 +56,12 @@ export function followIdentity(
       ...adaptIdentity(follower),
       isCurrent: () => follower.isCurrent(),
       hasUser: (projectId, name) => follower.hasUser(projectId, name),
-      findUser: async (userId, projectId) => {
-        const context = await follower.findUser(userId, projectId);
+      findUser: async (userId, projectId, login) => {
+        const context = await follower.findHolder({
+          ...login,
+          userId,
+          ...(projectId !== undefined && { projectId }),
+        });
         return context && identityOf(context, undefined);
       },
       names: {
@@ -67,6 +73,7 @@ export function followIdentity(
     },
     identity: follower,
     wasProjectOpen: (id) => follower.wasProjectOpen(id),
+    findKnownHolder: (parent) => follower.findKnownHolder(parent),
     projectIds: () => follower.projectIds(),
     changed: () => follower.changed(),
     forget: () => follower.forget(),
@@ -118,7 +125,11 @@ export function adaptIdentity(source: ObjectIdentity): Authenticator {
       const info = await source.validateToken(token, line && { service: 'object-store', ...line });
       if (info === undefined) return undefined;
       const { accessKeyHash } = info;
-      return { ...identityOf(info, info.expiresAtUs), ...(accessKeyHash && { accessKeyHash }) };
+      return {
+        ...identityOf(info, info.expiresAtUs),
+        login: parentOfToken(info),
+        ...(accessKeyHash && { accessKeyHash }),
+      };
     },
     async s3Secret(accessKey) {
       const access = await source.s3Secret(accessKey);

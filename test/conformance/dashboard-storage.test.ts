@@ -14,7 +14,7 @@ import { until } from '#common/testing/until';
 import { versionText } from '#membership/version';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
-import { shareLinkOf } from './dashboard/buckets.ts';
+import { endOneLink, shareLinkOf } from './dashboard/buckets.ts';
 import { checkPage } from './dashboard/check-pages.ts';
 import { DashboardUser } from './dashboard/dashboard-user.ts';
 import { auditRefusal, keepLoginDialog, logOutEverywhere } from './dashboard/sessions.ts';
@@ -186,6 +186,7 @@ test('a link ends by its button and not with Private, and Version 2 can return',
   const second = await share();
   await badge('Shared by link');
   await checkPage(person, 'access with links');
+  await endOneLink(person, [first, second]);
   await person.button('End all links').click();
   await person.submit();
   await badge('Private');

@@ -200,3 +200,6 @@ storm-history:
 record-copy:
   test: membership/disks/record-copies.test.ts
   1: membership/disks/golden/record-copy-1.bin
+credential-record:
+  test: common/credentials.test.ts
+  1: common/golden/credential-record-1.json

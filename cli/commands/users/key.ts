@@ -1,4 +1,5 @@
 /** `pileus user key …`: the S3 keys of a user. */
+
 import type { Command } from 'commander';
 import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
@@ -12,6 +13,7 @@ import {
 } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderFields, renderTable } from '../table.ts';
+import { confirmRegions } from './ending.ts';
 
 interface CreateOptions extends OutputOptions {
   readonly project?: string;
@@ -30,6 +32,7 @@ const switching = (verb: 'suspend' | 'resume', about: string): Command =>
       const { user, project, is_suspended } = state;
       const text = `The key ${key} of ${user} in project ${project} is ${is_suspended ? 'suspended' : 'active'}.`;
       print(options.json === true ? state : printableLine(text));
+      if (is_suspended) await confirmRegions(folderOf(options));
     });
 
 export function keyCommand(): Command {
@@ -60,6 +63,7 @@ export function keyCommand(): Command {
     .action(async (name: string, key: string, options: OutputOptions) => {
       await call(folderOf(options), 'user-key-delete', { name, key });
       print(options.json === true ? { access_key: key } : `Deleted the key ${key}.`);
+      await confirmRegions(folderOf(options));
     });
   const suspend = switching('suspend', 'stop a key, with its presigned links and sessions');
   const resume = switching('resume', 'let a suspended key work again, with its links and sessions');

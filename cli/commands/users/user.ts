@@ -21,6 +21,7 @@ import {
 } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
 import { renderClients } from './client-configurations.ts';
+import { confirmRegions, withEnding } from './ending.ts';
 import { keyCommand, renderKeys } from './key.ts';
 import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';
 
@@ -70,24 +71,25 @@ export function userCommand(): Command {
         project: options.project,
       });
       print(options.json === true ? user : renderUser(user));
+      if (role === 'none') await confirmRegions(folderOf(options));
     });
-  const enabling = (verb: 'enable' | 'disable', about: string) =>
-    ofUser(verb, about).action(async (name: string, options: OutputOptions) => {
-      const user = await call(folderOf(options), `user-${verb}`, { name });
-      print(options.json === true ? user : `${user.name} is ${verb}d.`);
-    });
-  const remove = ofUser('delete', "delete a user and its keys; the project's data stays").action(
+  const enable = ofUser('enable', 'enable a disabled user, with all that it holds').action(
     async (name: string, options: OutputOptions) => {
-      const user = await call(folderOf(options), 'user-delete', { name });
-      const text = `Deleted ${user.name} and its keys. Projects, buckets and volumes are unchanged.`;
-      print(options.json === true ? user : text);
+      const user = await call(folderOf(options), 'user-enable', { name });
+      print(options.json === true ? user : `${user.name} is enabled.`);
     },
+  );
+  const disable = ofUser(
+    'disable',
+    "refuse a user's password, keys, links and exports until `enable`",
+  );
+  const remove = ofUser(
+    'delete',
+    "end a user's keys, links and exports, and delete it; the project's data stays",
   );
   return groupCommand('user', summaries.user, [
     ...[createCommand(), listCommand(), show, keyCommand(), passwordCommand(), role],
-    enabling('disable', "refuse a user's password, tokens and keys until `enable`"),
-    enabling('enable', 'enable a disabled user'),
-    ...[remove, rotateCommand()],
+    ...[withEnding(disable, 'disable'), enable, withEnding(remove, 'delete'), rotateCommand()],
   ]).addHelpText('after', examples);
 }
 

@@ -33,6 +33,8 @@ const described: Readonly<Record<string, string>> = {
     'log in through an identity provider',
   'POST /v1/prometheus/write': 'write measures',
   'POST /prometheus/api/v1/write': 'write measures',
+  'POST /v1/cloud/keys/suspend': 'suspend access key',
+  'POST /v1/cloud/keys/resume': 'resume access key',
   'POST /v1/cloud/disks': 'add disks',
   'POST /v1/cloud/ring/apply': 'change ring',
   'PUT /v3/groups/:group_id/users/:user_id': 'add user to group',
@@ -175,7 +177,7 @@ const textOf = (value: unknown) => (typeof value === 'string' && value !== '' ? 
 
 /** The only fields, besides booleans and quotas, whose values are recorded. */
 const shown =
-  /^(name|container|project|user|iam|role|right|visibility|status|state|member|tenant|target_tenant|action|direction|protocol|remote_ip_prefix|host|zone|paths?|remove|retire|weights|replicas|month|amount|flavorRef|vcpus|ram|disk|port_range_m(in|ax)|new_size|size|(user|project|domain|image|volume|snapshot|backup|network|subnet|port|security_group|object|trustee_user)_id)$/;
+  /^(name|access_key|container|project|user|iam|role|right|visibility|status|state|member|tenant|target_tenant|action|direction|protocol|remote_ip_prefix|host|zone|paths?|remove|retire|weights|replicas|month|amount|flavorRef|vcpus|ram|disk|port_range_m(in|ax)|new_size|size|(user|project|domain|image|volume|snapshot|backup|network|subnet|port|security_group|object|trustee_user)_id)$/;
 
 export interface Outcome {
   readonly body: unknown;
@@ -192,7 +194,7 @@ export function resourceOf({ addressed, creates }: AuditSubject, { body, reply }
       ? addressed.at(-1)
       : {
           type: creates,
-          id: textOf(made.id ?? made.uuid) ?? reference?.split('/').at(-1),
+          id: textOf(made.id ?? made.uuid ?? made.access) ?? reference?.split('/').at(-1),
           name: textOf(made.name ?? made.device) ?? textOf(given.name) ?? textOf(given.stack_name),
         };
   const parents = creates === undefined ? addressed.slice(0, -1) : addressed;
@@ -204,6 +206,11 @@ export function resourceOf({ addressed, creates }: AuditSubject, { body, reply }
     const text = isShown ? valueText(key, value) : undefined;
     if (text === undefined) others.push(key);
     else if (value !== main?.name) details.set(key, text);
+  }
+  if (main?.type === 'credential') {
+    // Its ID is a digest, and its blob is secret.
+    const access = /"access": ?"([!#-[\]-~]{1,128})"/.exec(textOf(made.blob) ?? '')?.[1];
+    if (access !== undefined) details.set('access_key', access).set('type', String(made.type));
   }
   if (creates === undefined && others.length > 0) details.set('fields', others.join(','));
   return {

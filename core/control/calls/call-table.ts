@@ -52,6 +52,7 @@ import type {
   NetworkStatus,
   ReplicationBacklog,
 } from './call-results.ts';
+import { credentialCallTable } from './credential-call-table.ts';
 import { requestCallTable } from './request-call-table.ts';
 import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
 import { tenantCallTable } from './tenant-call-table.ts';
@@ -128,6 +129,7 @@ export const callTable = {
   ...storageCallTable,
   ...requestCallTable,
   ...tenantCallTable,
+  ...credentialCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
   /** The control plane's version. */

@@ -115,7 +115,7 @@ const lifecycleRule = Type.Object({
   prefix: optional(prefix),
   ...{ expireDays: days, expireVersionsDays: days, expireUploadsDays: days },
 });
-const requester = Type.Object({
+export const requester = Type.Object({
   token: text(8_192),
   address: Type.String(),
   isSecure: Type.Boolean(),

@@ -1,8 +1,11 @@
 /** The operator's overview: history, load, requests, the log, forecasts and the largest buckets. */
+
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#core/api';
+import { refuseUnconfirmed } from '../calls/confirm-regions.ts';
 import { limitIn } from '../views.ts';
 import type { OperatorCall } from './operator-calls.ts';
+import { withOperatorErrors } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 const Join = closedObject({ device_bytes: Type.Array(Type.Integer()) });
@@ -20,9 +23,12 @@ export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
     route.post(`/v1/cloud/keys/${verb}`, {
       policy: 'key:suspend',
       body: Key,
-      handle: async ({ body }) => ({
-        body: { key: await call(`user-key-${verb}`, { key: body.access_key }) },
-      }),
+      handle: async ({ body }) => {
+        const key = await call(`user-key-${verb}`, { key: body.access_key });
+        const behind = verb === 'suspend' ? await call('region-behind-list') : [];
+        await withOperatorErrors(async () => refuseUnconfirmed(behind));
+        return { body: { key } };
+      },
     });
   return [
     route.get('/v1/cloud/history', {

@@ -1,9 +1,12 @@
 /** The identity copy in memory, and the authorization rules over it. */
+
 import type { KeyObject } from 'node:crypto';
 import type { Clock } from '#common';
+import type { Parent } from '#common/credentials';
 import type { AtRestCipher } from '../at-rest-cipher.ts';
 import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '../facts/facts.ts';
 import { type Context, type Resolver, resolveContext } from '../rules/context.ts';
+import { queryOfParent } from '../rules/parents.ts';
 import { findS3Access, type S3Access } from '../rules/s3-keys.ts';
 import { keyIdOf, publicKeyOf, verifyToken } from '../tokens/claims.ts';
 import { Revocations } from '../tokens/revocations.ts';
@@ -66,14 +69,14 @@ export class CopiedIdentity implements Facts {
     return findS3Access({ facts: this, sealer, clock }, this.contexts, accessKey);
   }
 
-  findUser(userId: string, projectId: string): Promise<Context | undefined> {
-    return this.contexts.resolve({ userId, scope: { kind: 'project', projectId } });
+  findHolder(parent: Parent): Promise<Context | undefined> {
+    return this.contexts.resolve(queryOfParent(parent));
   }
 
   /** By the present name, or the one before a join of regions. */
   async findUserIn(projectId: string, name: string): Promise<Context | undefined> {
     for (const { id } of await this.findNamed('user', name)) {
-      const context = await this.findUser(id, projectId);
+      const context = await this.findHolder({ userId: id, projectId });
       if (context !== undefined && [context.user.name, context.formerUserName].includes(name))
         return context;
     }

@@ -1,5 +1,7 @@
 /** Identity in the data plane: uses the local copy, and calls the control plane for the rest. */
+
 import { Failure, isFailure, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
+import type { Parent } from '#common/credentials';
 import { findFact } from '../facts/facts.ts';
 import type { Identity, IdentitySource } from '../identity.ts';
 import { findProject } from '../project-owners.ts';
@@ -104,9 +106,14 @@ export class IdentityFollower implements ObjectIdentity {
     return (await isProjectOpen(await this.copy(), id)) || (await this.isProjectOpen(id));
   }
 
-  /** The user's present roles in the project. Undefined if it has none, or either is disabled. */
-  findUser(userId: string, projectId: string) {
-    return this.lookUp((copy) => copy.findUser(userId, projectId));
+  /** The parent's present roles. Undefined if any link of its chain has stopped. */
+  findHolder(parent: Parent) {
+    return this.lookUp((copy) => copy.findHolder(parent));
+  }
+
+  /** Like `wasProjectOpen`, for the parent of an export. */
+  async findKnownHolder(parent: Parent) {
+    return (await (await this.copy()).findHolder(parent)) ?? (await this.findHolder(parent));
   }
 
   async hasUser(projectId: string, name: string): Promise<boolean> {

@@ -134,6 +134,7 @@ export class IdentityReplication {
     this.isRestored = isRestored;
     this.replica = new Replica(core);
     core.replicate = (work) => this.change(work);
+    core.isHome = () => link.view().then(({ home, self }) => home === self);
     this.job = startJob(
       { name: 'identity replication', step: () => this.tick() },
       { clock: core.clock, log: core.log, restRatio: 0, idleMs: tickMs },

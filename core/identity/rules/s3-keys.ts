@@ -1,10 +1,13 @@
 /** Decrypts stored credentials, and resolves S3 access keys. */
+
 import { createHash } from 'node:crypto';
 import { type Clock, parseIsoTime } from '#common';
+import { type Chain, type CredentialRecord, checkChain } from '#common/credentials';
 import type { AtRestCipher } from '../at-rest-cipher.ts';
 import { type Fact, type Facts, findFact } from '../facts/facts.ts';
 import { objectIn } from '../json-object.ts';
 import type { Context, Resolver } from './context.ts';
+import { queryOfParent } from './parents.ts';
 
 export interface KeyPair {
   readonly accessKey: string;
@@ -43,21 +46,55 @@ export async function findS3Access(
   accessKey: string,
 ): Promise<S3Access | undefined> {
   const row = await findFact(from.facts, 'credential', credentialIdOf(accessKey));
-  const pair = row?.type === 'ec2' ? keyPairOf(from, row) : undefined;
+  const pair = row && keyTypes.includes(row.type) ? keyPairOf(from, row) : undefined;
   if (row?.project_id == null || pair === undefined) return undefined;
-  const { applicationCredentialId, secretKey, expiresAtUs } = pair;
-  if (expiresAtUs !== undefined && expiresAtUs <= from.clock.latestUs()) return undefined;
-  const context = await contexts.resolve({
-    userId: row.user_id,
-    scope: { kind: 'project', projectId: row.project_id },
-    ...(applicationCredentialId === undefined ? {} : { applicationCredentialId }),
-  });
+  const { holder: context } = await checkKey(from.clock, contexts, recordOfKey(row, pair));
   if (context === undefined) return undefined;
-  // Access rules cannot describe S3 requests, so such a credential's key grants no access.
-  if (context.applicationCredential?.accessRules !== undefined) return undefined;
+  const { secretKey, expiresAtUs } = pair;
   if (expiresAtUs === undefined) return { ...context, secretKey };
   const earlierUs = Math.min(expiresAtUs, context.expiresAtUs ?? expiresAtUs);
   return { ...context, secretKey, expiresAtUs: earlierUs };
+}
+
+export function recordOfKey(
+  row: Pick<Fact<'credential'>, 'type' | 'user_id' | 'project_id'> & { readonly extra?: string },
+  { applicationCredentialId, expiresAtUs }: StoredKeyPair,
+): CredentialRecord {
+  const bound = applicationCredentialId !== undefined && { applicationCredentialId };
+  const suspendedBy = suspenderOf(row);
+  return {
+    parent: { userId: row.user_id, projectId: row.project_id ?? '', ...bound },
+    ...(expiresAtUs !== undefined && { expiresAtMs: expiresAtUs / 1000 }),
+    ...(suspendedBy && { suspendedBy }),
+  };
+}
+
+/** A suspension without the holder's mark, as after a merge of regions, is an administrator's. */
+export function suspenderOf(row: {
+  readonly type: string;
+  readonly extra?: string;
+}): CredentialRecord['suspendedBy'] {
+  if (row.type !== suspendedKeyType) return undefined;
+  return objectIn(row.extra ?? '{}')?.suspended_by === 'holder' ? 'holder' : 'administrator';
+}
+
+/** The key's `extra` with the holder's mark, or without it. */
+export const withSuspender = (extra: string, by: CredentialRecord['suspendedBy']): string =>
+  JSON.stringify({ ...objectIn(extra), suspended_by: by === 'holder' ? by : undefined });
+
+export function checkKey(
+  clock: Clock,
+  contexts: Resolver,
+  record: CredentialRecord,
+): Promise<Chain<Context>> {
+  return checkChain(record, {
+    nowMs: clock.latestUs() / 1000,
+    findHolder: async (parent) => {
+      const context = await contexts.resolve(queryOfParent(parent));
+      // Access rules cannot describe S3 requests, so such a credential's key grants no access.
+      return context?.applicationCredential?.accessRules === undefined ? context : undefined;
+    },
+  });
 }
 
 export const secretOf = ({ sealer }: Sealing, row: EncryptedCredential): string =>

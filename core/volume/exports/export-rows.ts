@@ -20,6 +20,7 @@ export type ExportRow = AttachmentRow & {
   readonly export_protocol: ExportProtocol;
   readonly export_snapshot: string | null | undefined;
   readonly export_creator: string | null | undefined;
+  readonly record_json: string | null | undefined;
 };
 
 /**
@@ -85,6 +86,7 @@ export function exportRow(
     export_protocol: protocol,
     export_snapshot: spec.snapshot ?? null,
     export_creator: null,
+    record_json: null,
     created_at_us: createdUs,
     attached_at_us: createdUs,
   };

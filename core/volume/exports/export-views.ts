@@ -1,8 +1,10 @@
 /** Exports as the API and `pileus volume export` show them. */
+
 import { isFailure } from '#common';
 import { nbdAccessOf } from '../attachments.ts';
 import type { VolumeCore } from '../core.ts';
 import { timeOf } from '../fields.ts';
+import { isSecretFor } from './export-records.ts';
 import type { ExportRow } from './export-rows.ts';
 import { iscsiTargetOf } from './exports.ts';
 import { warningOf } from './listeners.ts';
@@ -25,7 +27,7 @@ export interface VolumeExport {
   readonly created_at: string | null;
   /** Null for a reader, while the status is not `attached`, and with a `problem`. */
   readonly connection: ExportConnection | null;
-  /** Why the export cannot be served now. */
+  /** Why the export cannot be served now, or its connection is not shown. */
   readonly problem?: string;
 }
 
@@ -79,11 +81,19 @@ export function exportView(row: ExportRow): VolumeExport {
   };
 }
 
+export const heldByOther =
+  'Another user holds its secret. Create one of your own, or ask the operator to run `pileus access hand-over`.';
+
 /** One export that cannot be served must not fail the listing from which it is deleted. */
-export async function exportDetail(core: VolumeCore, row: ExportRow): Promise<VolumeExport> {
+export async function exportDetail(
+  core: VolumeCore,
+  row: ExportRow,
+  userId: string | undefined,
+): Promise<VolumeExport> {
   const view = exportView(row);
   if (row.stage !== 'attached') return view;
   try {
+    if (!(await isSecretFor(core, row, userId))) return { ...view, problem: heldByOther };
     return { ...view, connection: await exportConnection(core, row) };
   } catch (error) {
     if (!isFailure(error) || error.kind === 'bug') throw error;

@@ -10,6 +10,7 @@
  */
 
 import { isFailure } from '#common';
+import type { CredentialRecord } from '#common/credentials';
 import { findRows, insertRows, updateRows } from '#core/state';
 import { disconnect, endConnection, isMultiattach } from '../attachments.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -32,7 +33,7 @@ export async function reserveExport(
   core: VolumeCore,
   transaction: Tx,
   volume: VolumeRow,
-  spec: ExportSpec & { readonly creator: string },
+  spec: ExportSpec & { readonly record: CredentialRecord },
 ): Promise<ExportRow> {
   const mode = volume.readonly === 1 ? 'ro' : spec.mode;
   const rows = await findRows(transaction, 'volume_attachment', { volume_id: volume.id });
@@ -45,10 +46,10 @@ export async function reserveExport(
         why: `The deletion of the export ${spec.name} of volume ${volume.id} has not finished. Delete it again, or run: pileus volume detach ${volume.id} ${spec.name}`,
       });
     if (!isExport(present) || !isSame) throw nameTaken(volume.id, engineIdOf(present));
-    // A known creator stays, since that user has the secret.
-    const creator = { export_creator: present.export_creator ?? spec.creator };
-    await updateRows(transaction, 'volume_attachment', { id: present.id }, creator);
-    return { ...present, ...creator };
+    // A known holder stays, since that user has the secret.
+    const held = { record_json: present.record_json ?? JSON.stringify(spec.record) };
+    await updateRows(transaction, 'volume_attachment', { id: present.id }, held);
+    return { ...present, ...held };
   }
   const snapshot = await findRow(transaction, 'volume_snapshot', spec.snapshot ?? '');
   if (snapshot !== undefined && snapshotStatus(snapshot) !== 'available')
@@ -66,7 +67,7 @@ export async function reserveExport(
     }),
     stage: 'attaching',
     connected: 0,
-    export_creator: spec.creator,
+    record_json: JSON.stringify(spec.record),
   };
   await insertRows(transaction, 'volume_attachment', row);
   return row;
@@ -108,7 +109,10 @@ async function issueCredentials(core: VolumeCore, row: ExportRow): Promise<void>
   const note = noteOf(protocol);
   const snapshot = row.export_snapshot ?? undefined;
   const request = { id, volume, mode, note, multiattach, ...(snapshot && { snapshot }) } as const;
-  const credentials = await core.engine.attach(request);
+  const credentials = await core.engine.attach({
+    ...request,
+    ...(row.record_json && { record: row.record_json }),
+  });
   // Credentials that existed before the row, as the volume's own address does, keep their mode.
   if ((mode === 'ro' && credentials.mode === 'rw') || credentials.snapshot !== snapshot)
     throw nameTaken(volume, id);

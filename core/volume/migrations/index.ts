@@ -12,6 +12,7 @@ import { createTypePeers } from './0009-type-peers.ts';
 import { recheckMirrors } from './0010-recheck-mirrors.ts';
 import { createSchedules } from './0011-schedules.ts';
 import { addExportCreators } from './0012-export-creators.ts';
+import { addCredentialRecords } from './0013-credential-records.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -28,5 +29,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 10, name: 'recheck-mirrors', apply: recheckMirrors },
     { number: 11, name: 'schedules', apply: createSchedules },
     { number: 12, name: 'export-creators', apply: addExportCreators },
+    { number: 13, name: 'credential-records', apply: addCredentialRecords },
   ],
 };

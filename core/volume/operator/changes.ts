@@ -13,6 +13,7 @@ import { requestRevert } from '../changes/revert.ts';
 import { beginSnapshotDelete, refuseWhileExported, takeSnapshots } from '../changes/snapshots.ts';
 import type { VolumeCore } from '../core.ts';
 import type { EngineTake } from '../engine.ts';
+import { projectRecord } from '../exports/export-records.ts';
 import {
   type ExportRow,
   type ExportSpec,
@@ -29,7 +30,7 @@ import { findRow, touchRow } from '../rows.ts';
 import { listUndoPoints, type RevertTarget, revertWithUndo, undoPrefixOf } from '../undo-points.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
 import { refuseClients } from '../writers.ts';
-import { isRecorded, type Operator, operatorUser } from './parts.ts';
+import { isRecorded, type Operator } from './parts.ts';
 import { newRequester, run, untilEnded } from './run.ts';
 
 /** The API's conditions for a new volume, which the command then creates in the engine. */
@@ -144,7 +145,10 @@ export async function exportVolume(
   const reserved = await core.change(async (transaction): Promise<ExportRow> => {
     const volume = await requireVolumeRow({ db: transaction }, volumeId);
     await refuseChanging(transaction, volume);
-    const row = await reserveExport(core, transaction, volume, { ...spec, creator: operatorUser });
+    const row = await reserveExport(core, transaction, volume, {
+      ...spec,
+      record: projectRecord(core),
+    });
     // One attachment can serve both NBD and iSCSI. A TLS export has no other way in.
     if (spec.protocol && (row.export_protocol === 'nbd-tls') !== (spec.protocol === 'nbd-tls'))
       throw nameTaken(volumeId, row.export_name);

@@ -1,5 +1,7 @@
 /** The attachments API, as compute services use it since 3.27. */
+
 import Type, { type Static } from 'typebox';
+import { isShownTo } from '#common/credentials';
 import { closedObject, type Route } from '#core/api';
 import { sortedRows } from '#core/state';
 import {
@@ -12,6 +14,8 @@ import {
 } from '../attachments.ts';
 import { callerOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
+import { claimSecret, findRecord, isSecretFor } from '../exports/export-records.ts';
+import { heldByOther } from '../exports/export-views.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { listRows } from '../listing.ts';
@@ -50,9 +54,11 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     detached_at: '',
     attach_mode: row.mode,
     // The connection info grants write access, so readers do not get it.
-    connection_info: request.may('volume:attachment_update', { project_id: row.project_id })
-      ? flat(await connectionInfo(core, row))
-      : {},
+    connection_info:
+      request.may('volume:attachment_update', { project_id: row.project_id }) &&
+      (await isSecretFor(core, row, callerOf(request).userId))
+        ? flat(await connectionInfo(core, row))
+        : {},
   });
   return [
     ...scoped.get('/attachments', {
@@ -165,7 +171,20 @@ export async function connectCaller(
   spec: Static<typeof connector>,
 ): Promise<AttachmentRow> {
   const from = { ...spec, host: spec.host ?? undefined, mountpoint: spec.mountpoint ?? undefined };
-  return await connect(core, row, from, await core.users.creatorOf(callerOf(request).token));
+  const { token, userId } = callerOf(request);
+  const refuseOthers = async () => {
+    if (!isShownTo((await findRecord(core, row)) ?? {}, userId))
+      throw volumeFailure('refused-conflict', {
+        why: `Invalid attachment: ${row.id}. ${heldByOther}`,
+      });
+  };
+  await refuseOthers();
+  const record = await core.users.newRecord(token);
+  const connected = await connect(core, row, from, JSON.stringify(record));
+  // Another user may have connected at the same time.
+  await refuseOthers();
+  await claimSecret(core, row, { record, isNew: false });
+  return connected;
 }
 
 function refuseSharedBoot(request: Request, volume: { readonly project_id: string }): void {

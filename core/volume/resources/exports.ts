@@ -1,10 +1,12 @@
 /** `/volumes/{id}/exports`, an extension: NBD and iSCSI exports for any host. */
+
 import Type from 'typebox';
 import { closedObject, type Route } from '#core/api';
 import { sortedRows } from '#core/state';
 import { disconnect } from '../attachments.ts';
 import { callerOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
+import { claimSecret } from '../exports/export-records.ts';
 import {
   type ExportRow,
   type ExportSpec,
@@ -68,7 +70,7 @@ export function exportRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   // The connection grants access to the data, so readers do not get it.
   const shown = async (request: Request, row: ExportRow) =>
     request.may('volume:export_create', { project_id: row.project_id })
-      ? await exportDetail(core, row)
+      ? await exportDetail(core, row, callerOf(request).userId)
       : exportView(row);
   return [
     ...scoped.get(path, {
@@ -91,13 +93,14 @@ export function exportRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       target,
       body: createBody,
       handle: async (request) => {
-        const creator = await core.users.creatorOf(callerOf(request).token);
-        const spec = { ...specOf(request.body.export), creator };
+        const record = await core.users.newRecord(callerOf(request).token);
+        const spec = { ...specOf(request.body.export), record };
         const id = parameter(request, 'volume_id');
         const row = await core.change(async (transaction) =>
           admit(core, transaction, await visibleRow(transaction, request, 'volume', id), spec),
         );
         const created = await completeExport(core, row);
+        await claimSecret(core, created, { record, isNew: false });
         return { status: 201, body: { export: await shown(request, created) } };
       },
     }),
@@ -113,7 +116,11 @@ export function exportRoutes(core: VolumeCore): Route<VolumeCaller>[] {
             why: `The export ${attachment} of volume ${volume} is ${stage}. Create it again.`,
           });
         const take = { ...request.body.take, volume, attachment };
-        const taken = await takeVolume(core, take, () => shown(request, row));
+        const record = await core.users.newRecord(callerOf(request).token);
+        const taken = await takeVolume(core, take, async () => {
+          await claimSecret(core, row, { record, isNew: true });
+          return await shown(request, row);
+        });
         return { body: { export: taken.shown, generation: taken.generation } };
       },
     }),

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
 import { pollUntil, randomHex } from '#common';
+import { parseRecord } from '#common/credential-record';
 import { closedObject, type Route } from '#core/api';
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
 import {
@@ -158,6 +159,7 @@ async function offer(
   await refuseWriters(core, id, { change: 'transferred' });
   const key = randomHex(core.random, keyBytes);
   const salt = randomHex(core.random, saltBytes);
+  const record = await core.users.newRecord(callerOf(request).token);
   const row = await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status } = await volumeDetailsOf(transaction, volume);
@@ -179,6 +181,7 @@ async function offer(
       key_hash: hashOf(salt, key),
       no_snapshots: noSnapshots ? 1 : 0,
       source_project_id: volume.project_id,
+      record_json: JSON.stringify(record),
       created_at_us: core.clock.nowUs(),
     };
     await insertRows(transaction, 'volume_transfer', created);
@@ -206,6 +209,11 @@ async function accept(
   key: string,
 ): Promise<TransferRow> {
   const projectId = projectOf(request);
+  // Identity cannot be read inside the transaction.
+  const offered = await findRow(core.db, 'volume_transfer', { id: transferId });
+  const state =
+    offered &&
+    (await core.users.stateOf(parseRecord(offered.record_json), offered.source_project_id));
   const accepted = await core.changeOf(projectId, async (transaction) => {
     const row = await findRow(transaction, 'volume_transfer', { id: transferId });
     if (row === undefined) throw notFound('Transfer', transferId);
@@ -213,6 +221,10 @@ async function accept(
     if (!timingSafeEqual(presented, Buffer.from(row.key_hash)))
       throw volumeFailure('refused', {
         why: `Invalid auth key: Attempt to transfer ${transferId} with invalid auth key.`,
+      });
+    if (state !== 'active')
+      throw volumeFailure('refused', {
+        why: `Transfer ${transferId} cannot be accepted, because the user who offered it has lost access. Ask the volume's project for a new offer.`,
       });
     const volume = await findRow(transaction, 'volume', { id: row.volume_id });
     if (volume === undefined) throw notFound('Volume', row.volume_id);

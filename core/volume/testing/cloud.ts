@@ -34,7 +34,7 @@ export interface VolumeCloud {
   readonly keptData: BlockStorage['keptData'];
   /** A test changes them as a restart with other settings would. */
   readonly listeners: ExportListeners;
-  readonly exportCreators: BlockStorage['exportCreators'];
+  readonly credentials: BlockStorage['credentials'];
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
@@ -77,10 +77,9 @@ export const newVolumeTestStorage = (engineName: EngineName = 'sqlite'): VolumeT
 });
 
 export const lastingUsers: Users = {
-  creatorOf: async (token) => token,
-  rolesOf: async () => ({ projectId: undefined, names: [], areUnchanged: true }),
-  isProjectOpen: async () => true,
-  onChanged: () => () => {},
+  newRecord: async () => ({ createdAtMs: 0 }),
+  recordOfDelegation: async (userId) => ({ parent: { userId } }),
+  stateOf: async () => 'active',
 };
 
 /** With `remains`, it continues from that state and preserves it on close. */
@@ -217,7 +216,7 @@ export async function startVolumeCloud(
     recordLocalDurability: made.recordLocalDurability,
     scheduler: made.scheduler,
     keptData: made.keptData,
-    exportCreators: made.exportCreators,
+    credentials: made.credentials,
     mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };

@@ -133,10 +133,13 @@ export function memoryEngine(): MemoryEngine {
         throw new Failure('missing', 'snapshot-missing', 'There is no such snapshot');
       return the(volume);
     },
-    attach: async ({ id = '', volume, mode = 'rw' }) => {
+    attach: async ({ id = '', volume, mode = 'rw', record: given, replaces }) => {
+      const present = the(volume).attachments.get(id);
+      const record = replaces ? given : (present?.record ?? given);
       const secret = `${volume}/${id}`;
       const names = { exportName: secret, tlsExportName: `tls:${id}` };
-      const created = { id, volume, mode, ...names, pskIdentity: id, pskKey: '00' };
+      const fresh = { id, volume, mode, ...names, pskIdentity: id, pskKey: '00' };
+      const created = { ...((replaces && present) || fresh), ...(record && { record }) };
       the(volume).attachments.set(id, created);
       return created;
     },

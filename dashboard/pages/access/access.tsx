@@ -28,6 +28,7 @@ import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { cloudsYamlOf, openrcOf } from './configurations.ts';
 import { Snippets } from './connect.tsx';
+import { Holdings } from './holdings.tsx';
 import { IamUsers, NewIamUser } from './iam-users.tsx';
 import { NewS3Key, S3Keys } from './s3-keys.tsx';
 
@@ -71,11 +72,14 @@ export function Access({ tab }: { readonly tab: string }) {
           },
         ]),
   ];
-  const current = tabs.find(({ id }) => id === tab) ?? first;
+  const overview = may('buckets')
+    ? [{ id: 'all', title: p.access.holdings, list: <Holdings /> }]
+    : [];
+  const current = [...tabs, ...overview].find(({ id }) => id === tab) ?? first;
   return (
-    <Page title={w.nav.access} create={current}>
+    <Page title={w.nav.access} create={tabs.find((one) => one === current)}>
       <Tabs
-        labels={Object.fromEntries(tabs.map(({ id, title }) => [id, title]))}
+        labels={Object.fromEntries([...tabs, ...overview].map(({ id, title }) => [id, title]))}
         current={current.id}
         hrefOf={(id) => `/access/${id}`}
       />

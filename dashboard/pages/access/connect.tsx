@@ -48,7 +48,7 @@ export function Connect({ bucket, accessKey, isShownOnce }: ConnectProps) {
   );
 }
 
-export const NeedsKey = () => (
+const NeedsKey = () => (
   <div class="empty">
     <Icon name="key" />
     <p>{p.access.needsKey}</p>

@@ -1,6 +1,5 @@
 /** IAM users: access keys with a name, a scope and an expiry. */
 
-import { findUsableKey, s3Keys } from '../../api/access.ts';
 import { buckets } from '../../api/buckets/listing.ts';
 import { policyDocument } from '../../api/buckets/permissions.ts';
 import {
@@ -36,14 +35,9 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
-import { Connect, NeedsKey } from './connect.tsx';
+import { Connect } from './connect.tsx';
 
-export function IamUsers() {
-  const keys = useCollection(s3Keys);
-  return keys && !findUsableKey(keys) ? <NeedsKey /> : <IamUserTable />;
-}
-
-const IamUserTable = () => (
+export const IamUsers = () => (
   <Table<IamUser>
     rows={useCollection(iamUsers)}
     source={iamUsers}
@@ -83,7 +77,6 @@ const writeActions = [
 ];
 
 export function NewIamUser({ bucket: chosen }: { readonly bucket?: string }) {
-  const keys = useCollection(s3Keys);
   const all = useCollection(buckets);
   const [{ name, bucket, permission, expires }, bind] = useFields({
     name: '',
@@ -110,12 +103,6 @@ export function NewIamUser({ bucket: chosen }: { readonly bucket?: string }) {
         bucket={bucket || undefined}
         isShownOnce
       />,
-    );
-  if (keys && !findUsableKey(keys))
-    return (
-      <Dialog title={p.access.createIamUser}>
-        <NeedsKey />
-      </Dialog>
     );
   return (
     <FormDialog

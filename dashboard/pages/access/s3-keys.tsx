@@ -8,7 +8,7 @@ import {
   s3Keys,
   setS3KeySuspended,
 } from '../../api/access.ts';
-import { may } from '../../api/session.ts';
+import { currentSession, may } from '../../api/session.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
@@ -41,7 +41,12 @@ export const S3Keys = () => (
           isExpired(key) ? (
             <State word={p.access.expired} kind="bad" />
           ) : key.is_suspended ? (
-            <State word={p.access.suspended} kind="off" />
+            <State
+              word={
+                key.suspended_by === 'administrator' ? p.access.byAdministrator : p.access.suspended
+              }
+              kind="off"
+            />
           ) : key.expires_at ? (
             formatDateTime(key.expires_at)
           ) : (
@@ -57,7 +62,8 @@ export const S3Keys = () => (
         isInline: true,
         run: () => showDialog(<Connect accessKey={key} />),
       },
-      {
+      (key.suspended_by !== 'administrator' ||
+        currentSession.value?.roles.includes('admin') === true) && {
         label: key.is_suspended ? p.access.resume : p.access.suspend,
         isInline: key.is_suspended,
         run: () => setS3KeySuspended(key, !key.is_suspended),

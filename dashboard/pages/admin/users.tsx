@@ -24,6 +24,7 @@ import { nameColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { StopsWith } from '../access/holdings.tsx';
 import { RoleSelect } from './projects.tsx';
 
 /** 32 characters that cannot be mistaken for each other. */
@@ -60,6 +61,7 @@ export function Users() {
     <>
       <p>{text}</p>
       <Affected label={p.identity.roles} names={rolesOf(user)} />
+      <StopsWith user={user.id} />
     </>
   );
   return (

@@ -37,6 +37,7 @@ import { notify } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
+import { Holdings } from '../access/holdings.tsx';
 import { AccessList } from './access-list.tsx';
 
 export interface BucketProps {
@@ -120,6 +121,7 @@ export function AccessTab({ bucket }: BucketProps) {
             actions={<EndLinks bucket={bucket} />}
           >
             {access.refuses_v2_links && <AllowV2Links bucket={bucket} />}
+            {may('buckets') && <Holdings bucket={bucket} kind="share-link" />}
           </Card>
           {(access.is_website || may('buckets')) && <Website bucket={bucket} access={access} />}
         </>

@@ -100,8 +100,12 @@ export function bucketAccess(parts: AccessParts) {
       const row = { account: whole.name, system: whole.system };
       const account = { ...whole, system: await shownFields(parts, row, [accountAclField]) };
       const rules = accessRules(parts.settings);
-      const metadata = await withoutEndedKeys({ authenticator, rules }, bucket);
-      const ofAcls = aclSubjects({ ...bucket, metadata }, account, rules);
+      const signers = { authenticator, rules, clock };
+      const ofAcls = aclSubjects(
+        { ...bucket, metadata: await withoutEndedKeys(signers, bucket) },
+        { ...account, metadata: await withoutEndedKeys(signers, { ...whole, ...row }) },
+        rules,
+      );
       const ofS3 = { rules: s3AccessRules(parts.settings) };
       const ofRoles = [...roleSubjects(bucket, rules), ...users].map((one) => ({
         ...one,

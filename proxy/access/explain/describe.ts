@@ -46,6 +46,7 @@ const rules: Readonly<Record<Rule, string>> = {
   'not-trusted': "the role's trust policy does not admit the caller",
   'outside-session': 'the policy of the session or key does not allow it',
   'outside-signature': 'the signature does not cover it',
+  'links-ended': "the bucket's links were ended",
   'internal-bucket': 'the bucket is internal, and admits only administrators of the cloud',
   'access-rules': 'the access rules of the application credential do not allow it',
   'public-access-blocked': 'Block Public Access disables the public grant that would allow it',

@@ -118,12 +118,15 @@ function entrySubjects(stored: string, { account }: Container, rules: AccessRule
   return [subjectOf('named', entry, entry.startsWith('AUTH_') ? identity : holder)];
 }
 
-function signerSubjects(bucket: Container, { name: account, metadata }: Account): Subject[] {
+function signerSubjects(bucket: Container, whole: Account): Subject[] {
+  const { name: account, metadata } = whole;
   return signingKeyNames.flatMap((name) => {
     const own = { account, container: bucket.name, signer: signerOf(bucket, name) };
     const grants = [
       ...(bucket.metadata[name] ? [own] : []),
-      ...(accountKeysFor(bucket, metadata)[name] ? [{ account, signer: 'any user' } as const] : []),
+      ...(accountKeysFor(bucket, metadata)[name]
+        ? [{ account, signer: signerOf(whole, name) }]
+        : []),
     ];
     return grants.map((grant) => bySwift('temporary-url', '', { grant }));
   });

@@ -7,7 +7,7 @@ import type {
   Principal,
   Resource,
 } from '../../access/decision.ts';
-import { type Grounds, keystoneGround } from '../iam/sharing-records.ts';
+import { type Grounds, keystoneGround, loginGroundOf } from '../iam/sharing-records.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import { type MatchBudget, matchBudgetOf } from './glob.ts';
 import { contextOf } from './request-context.ts';
@@ -60,7 +60,8 @@ export function iamPrincipal({ caller, rules, context, trace }: IamRequester): P
 /** What a new key rests on: the caller's credentials, and the policies that allowed it. */
 export function groundsOf({ identity, accessKey }: Caller, decision: Decision): Grounds {
   const { grounds } = identity;
-  if (grounds === undefined) return { [keystoneGround + accessKey]: {} };
+  if (grounds === undefined)
+    return { [keystoneGround + (accessKey || loginGroundOf(identity))]: {} };
   const allowing = decision.allowingPolicies?.map((at) => grounds.ofPolicies[at]) ?? [];
   return Object.assign({}, grounds.ofCredentials, ...allowing);
 }

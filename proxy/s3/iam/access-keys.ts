@@ -6,6 +6,8 @@
  *  2. The user's document lists the key in place of those of that name. Only a listed key works.
  *  3. If another holder has taken the name meanwhile, the key is removed again.
  */
+import { hash } from 'node:crypto';
+import type { CredentialRecord } from '#common/credentials';
 import type { Records } from '#objects';
 import type { Accounts } from './accounts.ts';
 import { IamFailure } from './iam-failure.ts';
@@ -118,6 +120,12 @@ export async function putChosenKey(accounts: Accounts, chosen: ChosenKey): Promi
 }
 
 function withKeys(user: User, keys: Key[]): User {
+  const resumed = keys.find((key) => key.active && key.isSuspended === true);
+  if (resumed !== undefined)
+    throw new IamFailure(
+      'AccessDenied',
+      `An administrator of the cloud has suspended the access key ${accessKeyOf(resumed)}. Ask an administrator to resume it, or create a new key.`,
+    );
   const length = JSON.stringify(keys).length;
   if (length <= keysLengthMax || length <= JSON.stringify(user.keys).length)
     return { ...user, keys };
@@ -172,6 +180,18 @@ export const holderNameOf = ({ userId, accessKey }: Parent): string =>
 export function parentOf(user: User): Parent | undefined {
   const [, userId, accessKey] = /^keystone:([^:]+):(.+)$/s.exec(plainNameOf(user)) ?? [];
   return userId === undefined || accessKey === undefined ? undefined : { userId, accessKey };
+}
+
+/** The key of an IAM user belongs to the project, and a service account to its Keystone user. */
+export function recordOfKey(user: User, key: Key): CredentialRecord {
+  const { userId, accessKey = '' } = parentOf(user) ?? {};
+  const suspendedBy = key.isSuspended === true ? 'administrator' : 'holder';
+  return {
+    ...(userId !== undefined && { parent: { userId, accessKeyHash: hash('sha256', accessKey) } }),
+    createdAtMs: key.createdMs,
+    ...(key.expiresMs !== undefined && { expiresAtMs: key.expiresMs }),
+    ...(!key.active && { suspendedBy }),
+  };
 }
 
 /** What identity needs to know about keys, which it cannot read from its own database. */

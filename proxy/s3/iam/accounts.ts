@@ -1,5 +1,7 @@
 /** The credentials of IAM users and STS sessions. A session exists only in its token. */
+
 import { type Clock, randomHex } from '#common';
+import { type CredentialState, checkChain } from '#common/credentials';
 import type { ObjectService, Records } from '#objects';
 import { type AccessRules, isOwner } from '../../access/caller.ts';
 import type { NameSources } from '../../access/names/find-holders.ts';
@@ -15,9 +17,8 @@ import { ownerId } from '../access/owner-id.ts';
 import { asMinioPolicy } from '../minio/policies.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { AccountKeys } from '../sigv4/find-key.ts';
-import { findListedKey, type Parent, parentOf } from './access-keys.ts';
+import { findListedKey, type Parent, parentOf, recordOfKey } from './access-keys.ts';
 import { mayAssume } from './checks.ts';
-import type { EntityStore } from './entity-store.ts';
 import { managedPolicy } from './managed-policies.ts';
 import { defaultText, findNamed, findOwnPolicy } from './policy-arns.ts';
 import { SecretCipher } from './secret-cipher.ts';
@@ -31,7 +32,15 @@ import {
   type WebSession,
 } from './session-tokens.ts';
 import { type Grounds, keystoneGround } from './sharing-records.ts';
-import { type Group, groundsIn, IamStore, type Role, type StoredKey, type User } from './store.ts';
+import {
+  type Group,
+  groundsIn,
+  IamStore,
+  type Key,
+  type Role,
+  type StoredKey,
+  type User,
+} from './store.ts';
 
 export interface SessionRequest {
   readonly base: string;
@@ -190,10 +199,10 @@ export class Accounts implements AccountKeys {
   findIdentity(account: string, { kind, id, name, session = '' }: PrincipalRef) {
     return this.cached(this.principals, `${id} ${session}`, async () => {
       if (kind === 'role') {
-        const role = await findById(this.store.roles, account, { id, name });
+        const role = await this.store.roles.findById(account, { id, name });
         return role && (await this.roleIdentity(account, role, { session, grounds: {} }));
       }
-      const user = await findById(this.store.users, account, { id, name });
+      const user = await this.store.users.findById(account, { id, name });
       return user && (await this.identityOf(account, user, {}));
     });
   }
@@ -214,7 +223,8 @@ export class Accounts implements AccountKeys {
     if (listed === undefined) return undefined;
     const { account, user, key, stored } = listed;
     const secret = this.secretOf(stored);
-    if (secret === undefined || !key.active || !(await this.isOpen(account))) return undefined;
+    if (secret === undefined || (await this.stateOf(account, user, key)) !== 'active')
+      return undefined;
     const { id, expiresMs, policy } = key;
     const parent = parentOf(user);
     const ofCredentials = {
@@ -228,6 +238,16 @@ export class Accounts implements AccountKeys {
     const limits = policy === undefined ? {} : { sessionPolicy: asMinioPolicy(policy) };
     const age = stored.chosen === undefined && { generatedMs: key.createdMs };
     return identity && { id, secret, ...age, identity: { ...identity, ...limits, expiresMs } };
+  }
+
+  async stateOf(account: string, user: User, key: Key): Promise<CredentialState> {
+    const origin = parentOf(user);
+    const { state } = await checkChain(recordOfKey(user, key), {
+      nowMs: this.options.clock.latestUs() / 1000,
+      findHolder: async () => origin && (await this.findParent(account, origin)),
+    });
+    const isStopped = user.disabled === true || !(await this.isOpen(account));
+    return state === 'active' && isStopped ? 'parent-inactive' : state;
   }
 
   /** A Keystone user's service accounts work only while that user's key owns the account. */
@@ -454,17 +474,6 @@ export class Accounts implements AccountKeys {
 }
 
 const idOf = ({ id, identity }: AccessKey): string => id ?? identity.userId;
-
-async function findById<E extends User | Role>(
-  entities: EntityStore<E>,
-  account: string,
-  { id, name }: Pick<PrincipalRef, 'id' | 'name'>,
-): Promise<E | undefined> {
-  const named = await entities.find(account, name);
-  if (named?.id === id) return named;
-  for await (const entity of entities.all(account)) if (entity.id === id) return entity;
-  return undefined;
-}
 
 function permissionsOf({ shared }: User | Role, ofCredentials: Grounds, grants: readonly Grant[]) {
   return {

@@ -46,6 +46,17 @@ export class EntityStore<E extends Entity> {
     return text === undefined ? undefined : this.parse(text);
   }
 
+  /** `name` is the last one known. The entity may have been renamed since. */
+  async findById(
+    account: string,
+    { id, name }: Record<'id' | 'name', string>,
+  ): Promise<E | undefined> {
+    const named = await this.find(account, name);
+    if (named?.id === id) return named;
+    for await (const entity of this.all(account)) if (entity.id === id) return entity;
+    return undefined;
+  }
+
   async get(account: string, name: string): Promise<E> {
     return (await this.find(account, name)) ?? this.missing(name);
   }

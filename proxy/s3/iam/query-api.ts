@@ -81,16 +81,23 @@ async function run(
     const query = { ...unsigned, openId, providers, audit };
     return await assumeRoleWithWebIdentity(viewOf(query, stsDeclarations[name]));
   }
-  const call = { ...unsigned, caller: signerOf(request) };
+  const call = { ...unsigned, caller: signerOf(request, name) };
   refuseRestrictions(form);
   // Clients send ARNs back with the account number.
   await accounts.noteNumber(call.caller.account);
   return await runCall(name, call, [...form.keys()]);
 }
 
-function signerOf({ caller }: S3Request): Caller {
-  // Credentials issued here would outlive a Keystone token, so an access key is required.
-  if (caller === undefined || caller.accessKey === '')
+/** A user's own login could create an access key anyway. Other tokens must gain no lasting key. */
+const isOwnLogin = ({ identity: { login } }: Caller): boolean =>
+  login !== undefined &&
+  (login.applicationCredentialId ?? login.trustId ?? login.accessKeyHash) === undefined;
+
+/** A session rests on an access key, so STS takes no token. */
+function signerOf({ caller }: S3Request, action: string): Caller {
+  const takesToken =
+    caller !== undefined && isOwnLogin(caller) && serviceOfAction(action) === 'iam';
+  if (caller === undefined || (caller.accessKey === '' && !takesToken))
     throw new IamFailure(
       'AccessDenied',
       'IAM and STS requests must be signed. Use an access key and Signature Version 4.',

@@ -1,6 +1,8 @@
 /** The records through which requests and the sharing of IAM between regions inform each other. */
+
 import { type Static, Type } from 'typebox';
 import type { Records } from '#objects';
+import type { Authenticator, Identity } from '../../authenticator.ts';
 import { listAll } from '../list-records.ts';
 
 /** For each actor, the time of its latest write that is known. */
@@ -24,6 +26,19 @@ export interface Sharing {
 
 /** Begins the name of a ground that is a Keystone user's access key, and not a register. */
 export const keystoneGround = 'keystone ';
+
+/** Stands for the access key where a token was used. A signature cannot name a key with a slash. */
+export const loginGroundOf = ({ userId, projectId }: Identity): string => `/${userId}/${projectId}`;
+
+/** Whether the access key works, or the user of a login still has a role in its project. */
+export async function isGroundValid(
+  authenticator: Pick<Authenticator, 's3Secret' | 'findUser'>,
+  key: string,
+): Promise<boolean> {
+  const [, userId, projectId] = /^\/([^/]+)\/([^/]+)$/.exec(key) ?? [];
+  const found = userId ? authenticator.findUser?.(userId, projectId) : authenticator.s3Secret(key);
+  return (await found) !== undefined;
+}
 
 const lastChange = { kind: 'iam-change', owner: '', name: 'last' };
 const discovery = { kind: 'iam-change', owner: '', name: 'discovered' };

@@ -33,6 +33,8 @@ const KeyTerms = Type.Object({
   expiresMs: Type.Optional(Type.Number()),
   /** Limits the user's permissions, like a session policy. */
   policy: Type.Optional(Type.String()),
+  /** An administrator of the cloud has suspended the key, and the project cannot activate it. */
+  isSuspended: Type.Optional(Type.Boolean()),
 });
 /** Undefined removes a field, since JSON omits it. */
 export type KeyTerms = {
@@ -51,11 +53,18 @@ export type Key = Omit<Static<typeof KeyEntry>, keyof KeyTerms> & KeyTerms;
 
 export const accessKeyOf = (key: Key): string => key.accessKey ?? key.id;
 
-export const termsOf = ({ name, description, expiresMs, policy }: KeyTerms): KeyTerms => ({
+export const termsOf = ({
   name,
   description,
   expiresMs,
   policy,
+  isSuspended,
+}: KeyTerms): KeyTerms => ({
+  name,
+  description,
+  expiresMs,
+  policy,
+  ...(isSuspended && { isSuspended }),
 });
 
 /** A disabled user's keys are refused, and a disabled group's members are denied everything. */

@@ -1,5 +1,7 @@
 /** What `pileus user` does with IAM users. Arguments and results are plain data. */
+
 import { type Clock, Failure } from '#common';
+import type { ListedCredential } from '#common/credentials';
 import type { Records } from '#objects';
 import { ownerId } from '../access/owner-id.ts';
 import {
@@ -9,6 +11,7 @@ import {
   isAccessKey,
   parentOf,
   putChosenKey,
+  recordOfKey,
 } from './access-keys.ts';
 import { Accounts, type AccountsOptions } from './accounts.ts';
 import { inlinePoliciesMax } from './actions/policy-actions.ts';
@@ -83,6 +86,9 @@ export function iamUserAdmin(options: AccountsOptions) {
           if (parentOf(user) === undefined) users.push(stateOf(account, user));
         return users;
       }),
+    /** The keys of all users. With a bucket, without those that are only for other buckets. */
+    credentials: (account: string, bucket?: string) =>
+      reads((accounts) => listCredentials(accounts, options.records, { account, bucket })),
     find: ({ account, name }: IamUserPath) =>
       reads(async ({ store }) => {
         const user = await store.users.find(account, name);
@@ -125,7 +131,11 @@ export function iamUserAdmin(options: AccountsOptions) {
         if (listed === undefined) return undefined;
         const { account, user } = listed;
         const ref = { account, userName: user.name, accessKey };
-        await changeKey(accounts.store, ref, (key) => ({ ...key, active: !isSuspended }));
+        await changeKey(accounts.store, ref, (key) => ({
+          ...key,
+          active: !isSuspended,
+          isSuspended: isSuspended || undefined,
+        }));
         await accounts.changed(account);
         return { user: user.name, parentId: parentOf(user)?.userId, projectId: ownerId(account) };
       }),
@@ -183,6 +193,32 @@ function stateOf(account: string, user: User): IamUserState {
       ...(user.groups ?? []).map((group) => `group ${group}`),
     ],
   };
+}
+
+async function listCredentials(
+  accounts: Accounts,
+  records: Records,
+  { account, bucket }: { readonly account: string; readonly bucket: string | undefined },
+): Promise<ListedCredential[]> {
+  const listed: ListedCredential[] = [];
+  for await (const user of accounts.store.users.all(account)) {
+    const { buckets, policies } = stateOf(account, user);
+    const only = policies.length === 0 ? buckets.map(({ name }) => name) : [];
+    if (bucket !== undefined && only.length > 0 && !only.includes(bucket)) continue;
+    for (const key of user.keys)
+      listed.push({
+        kind: 'iam-key',
+        id: accessKeyOf(key),
+        name: key.name,
+        projectId: ownerId(account),
+        bucket: only.join(', ') || undefined,
+        iamUser: user.name,
+        record: recordOfKey(user, key),
+        state: await accounts.stateOf(account, user, key),
+        lastUsedAtMs: (await findKeyUse(records, accessKeyOf(key), key.createdMs))?.atMs,
+      });
+  }
+  return listed;
 }
 
 interface NewKey {

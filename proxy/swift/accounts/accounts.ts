@@ -7,6 +7,7 @@ import { withBound } from '../../access/names/holders.ts';
 import { accountAclNames } from '../../access/names/named-documents.ts';
 import type { Reply } from '../../exchange.ts';
 import { cleanAccountAcl, domainOf } from '../access/account-acl.ts';
+import { findKeySetter, withOwnKeys, withSigners } from '../access/signing-keys.ts';
 import { containerStyle, listingReply, readFormat, readRange } from '../containers/listing.ts';
 import { byName, pagedListing } from '../containers/paged-listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
@@ -60,10 +61,10 @@ async function accountHeaders(
     headers[`${name}-Object-Count`] = part.objects;
     headers[`${name}-Bytes-Used`] = part.bytes;
   }
-  writeMetadata(headers, 'account', account.metadata);
+  const row = { ...account, account: account.name };
+  writeMetadata(headers, 'account', await withOwnKeys(services, row, caller));
   writeQuoting(headers, 'Account', account.system);
   writeQuotas(headers, account);
-  const row = { account: account.name, system: account.system };
   const acl = (await shownFields(services, row, [accountAclField]))[accountAclField];
   if (acl) headers['X-Account-Access-Control'] = toHeader(acl);
   return headers;
@@ -106,9 +107,14 @@ export const postAccount: Operation<SwiftRequest> = async (request, services) =>
   const bound = new Map(
     acl === undefined ? [] : [[accountAclField, await bindNames(services, stored)]],
   );
+  const setter = await findKeySetter(services, { ...request.caller, ...path }, change);
   await services.objects.accounts.update(path.account, (account) => ({
     metadata: applyChange(account.metadata, change),
-    system: withBound(accountFields(request, account, acl, services), bound),
+    system: withSigners(
+      withBound(accountFields(request, account, acl, services), bound),
+      change,
+      setter,
+    ),
   }));
   return { status: 204, headers: htmlHeaders };
 };
@@ -145,8 +151,10 @@ export const putAccount: Operation<SwiftRequest> = async (request, services) => 
   const change = readMetadata(request.exchange, 'account');
   const before = await services.objects.accounts.get(request.path.account);
   if (isDeleted(before)) throw refusal('conflict');
+  const setter = await findKeySetter(services, { ...request.caller, ...request.path }, change);
   await services.objects.accounts.update(request.path.account, (account) => ({
     metadata: applyChange(account.metadata, change),
+    system: withSigners(account.system, change, setter),
   }));
   return before.createdUs === undefined
     ? { status: 201, headers: htmlHeaders, body: '' }

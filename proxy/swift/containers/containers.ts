@@ -12,7 +12,7 @@ import { withBound } from '../../access/names/holders.ts';
 import {
   findKeySetter,
   refuseEndedKeys,
-  withoutEndedKeys,
+  withOwnKeys,
   withSigners,
 } from '../access/signing-keys.ts';
 import { declaredName } from '../dispatch/declarations.ts';
@@ -46,6 +46,7 @@ function policyOf(container: Container, { objects, policies }: OperationServices
 
 async function containerHeaders(
   services: OperationServices,
+  { caller }: ContainerRequest,
   container: Container,
 ): Promise<Record<string, string | number>> {
   const usage = await services.objects.containers.holdings(container);
@@ -57,7 +58,7 @@ async function containerHeaders(
     'X-Storage-Policy': policyOf(container, services),
     'Accept-Ranges': 'bytes',
   };
-  writeMetadata(headers, 'container', await withoutEndedKeys(services, container));
+  writeMetadata(headers, 'container', await withOwnKeys(services, container, caller));
   writeLocation(headers, container);
   writeVersioning(headers, container);
   writeQuoting(headers, 'Container', container.system);
@@ -71,7 +72,7 @@ export const listVersions: Operation<ContainerRequest, Container> = async (
   container,
 ) => {
   const range = readRange(request.query);
-  const headers = await containerHeaders(services, container);
+  const headers = await containerHeaders(services, request, container);
   return await versionsReply(request, services, { container, range, headers });
 };
 
@@ -83,7 +84,7 @@ export const getContainer: Operation<ContainerRequest, Container> = async (
   const { exchange, query } = request;
   const format = readFormat(exchange, query);
   const range = readRange(query);
-  const headers = await containerHeaders(services, container);
+  const headers = await containerHeaders(services, request, container);
   if (exchange.method === 'HEAD')
     return {
       status: 204,

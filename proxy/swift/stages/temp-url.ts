@@ -3,10 +3,13 @@
  * prefix until it expires. Other query parameters, and headers that could reach other objects, have
  * no effect. In a static site, folders under a signed prefix are served as pages.
  */
+
 import { createHmac } from 'node:crypto';
 import { BlockList, isIP } from 'node:net';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply, ReplyHeaders } from '../../exchange.ts';
+import { linkUseNotes } from '../access/link-uses.ts';
+import { findLinkGrant } from '../access/share-links.ts';
 import { digestProblem, isSignature, readSignature, type Signature } from '../access/signatures.ts';
 import { signingKeys } from '../access/signing-keys.ts';
 import { headerFilter } from '../header-filter.ts';
@@ -43,6 +46,7 @@ export function createTempUrl(services: SwiftServices): SwiftStage {
   const methods = new Set(swift.tempUrlMethods);
   const dropIncoming = headerFilter(swift.tempUrlIncomingRemove, swift.tempUrlIncomingAllow);
   const dropOutgoing = headerFilter(swift.tempUrlOutgoingRemove, swift.tempUrlOutgoingAllow);
+  const noteUse = linkUseNotes(services);
 
   const serve = async (request: SwiftRequest, next: SwiftHandler): Promise<Reply> => {
     const { exchange } = request;
@@ -58,8 +62,10 @@ export function createTempUrl(services: SwiftServices): SwiftStage {
       return because('cannot be used with this method or path');
     if (!isFrom(exchange.peer?.remoteAddress, signed.ipRange))
       return because('is for other client addresses');
-    const grant = await findGrant(request, signed, services);
-    if (grant === undefined) return because('is not signed by a present key for this request');
+    const found = await findGrant(request, signed, services);
+    if (found === undefined) return because('is not signed by a present key for this request');
+    const { id, grant } = found;
+    noteUse(id);
     if (exchange.method !== 'GET' && exchange.method !== 'HEAD') refuseDisallowed(request);
     const reply = await renderingFailures(() => next(narrowed(request, grant, dropIncoming)));
     // The signature does not grant the container's own listing.
@@ -126,12 +132,12 @@ function isFrom(address: string | undefined, range: string | undefined): boolean
   return list.check(client, family);
 }
 
-/** Undefined if no key matches the signature. */
+/** Undefined if no key and no share link matches the signature. */
 async function findGrant(
   { path, exchange }: TempUrlRequest,
   signed: Signed,
   services: SwiftServices,
-): Promise<Grant | undefined> {
+): Promise<{ readonly id: string; readonly grant: Grant } | undefined> {
   const { prefix } = signed;
   const { object = '' } = path;
   if (prefix !== undefined && !object.startsWith(prefix)) return undefined;
@@ -143,12 +149,14 @@ async function findGrant(
   // A signature for GET, PUT or POST also allows HEAD.
   const methods = exchange.method === 'HEAD' ? ['HEAD', 'GET', 'POST', 'PUT'] : [exchange.method];
   const keys = await signingKeys(services, path.account, path.container);
-  for (const { key, grant } of keys)
+  for (const { key, id, grant } of keys)
     for (const method of methods)
       for (const target of targets)
         if (isSignature(signed.signature, sign(signed, method, target, key)))
-          return prefix === undefined ? grant : { ...grant, prefix };
-  return undefined;
+          return { id, grant: prefix === undefined ? grant : { ...grant, prefix } };
+  if (prefix !== undefined || !methods.includes('GET')) return undefined;
+  const { expiresS, signature } = signed;
+  return await findLinkGrant(services, { ...path, object, expiresS, signature: signature.bytes });
 }
 
 function sign(

@@ -4,6 +4,7 @@ import { syncFolder } from '#membership/folder/data-folder';
 import { expiryHoldFile, newSiteMarkerPath } from '#membership/folder/restore-marker';
 import { about } from '#membership/status/status-parts';
 import { recoveryCalls } from '../calls/recovery-calls.ts';
+import { followRevocations } from '../recovery/follow-revocations.ts';
 import { openRecovery } from '../recovery/open-recovery.ts';
 import type { OpenService } from './service.ts';
 
@@ -40,6 +41,7 @@ export const open: OpenService<'recovery'> = async (parts) => {
     context,
     opened,
   );
+  await followRevocations(core, parts.revocations, context, opened);
   return {
     provides: undefined,
     calls: recoveryCalls(recovery, core),

@@ -8,7 +8,7 @@ import type { Orchestration } from '#cloud/orchestration';
 import type { SuspectDocumentSource, Undo } from '#common';
 import type { Compute, EnrolledHosts, ServerDisks } from '#compute-hooks';
 import type { MountableService, RawHandler, UpgradeHandler } from '#core/api';
-import type { ApiServer } from '#core/identity';
+import type { ApiServer, RevocationLog } from '#core/identity';
 import type { Secrets } from '#core/secret';
 import type { StoredKeys } from '#core/secret/stored-keys';
 import type { BlockStorage } from '#core/volume';
@@ -64,6 +64,7 @@ export interface ServiceParts extends ControlPlaneParts {
   readonly data: DataPlane;
   readonly objectApi: ObjectApi;
   readonly traffic: ObjectTraffic;
+  readonly revocations: RevocationLog;
   readonly context: ServerContext;
   readonly services: OtherServices;
   readonly opened: Undo;

@@ -85,7 +85,6 @@ export const open: OpenService<'volume'> = async (parts) => {
     startWork: async () => {
       blockStorage.scheduler.start(parts.opened);
       blockStorage.keptData.start(parts.opened);
-      blockStorage.exportCreators.start(parts.opened);
     },
     status: async () => {
       const { problems, subjects, notes } = await blockStorage.scheduler.status();
@@ -95,7 +94,7 @@ export const open: OpenService<'volume'> = async (parts) => {
           ...ofKind('region', mirrors),
           ...problems.flatMap((text, at) => ofKind('snapshot-schedule', [text], subjects[at])),
         ]),
-        notes: [...notes, ...(await blockStorage.exportCreators.notes())],
+        notes,
       };
     },
     apis: { '/volume': blockStorage.service },

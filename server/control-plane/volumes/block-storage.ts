@@ -75,10 +75,9 @@ export async function openBlockStorage(
     regions: parts.regions,
     serversOf: parts.serversOf,
     users: {
-      creatorOf: (token) => identity.delegate(token),
-      rolesOf: (creator) => identity.rolesOf(creator),
-      isProjectOpen: (id) => identity.isProjectOpen(id),
-      onChanged: (listener) => identity.onRevoked(listener),
+      newRecord: (token) => identity.newRecord(token),
+      recordOfDelegation: (delegation) => identity.recordOfDelegation(delegation),
+      stateOf: (record, projectId) => identity.credentials.stateOf(record, projectId),
     },
     projects: { exists: (id) => identity.hasProject(id) },
     settings: context.settings.volume,

@@ -14,6 +14,13 @@ export async function shareLinkOf(person: DashboardUser, name: string): Promise<
   return person.page.getByText('temp_url_sig').textContent().then(String);
 }
 
+/** On a bucket's Access tab, with two links. Each function returns the status of one. */
+export async function endOneLink(person: DashboardUser, links: (() => Promise<number>)[]) {
+  await person.button('End link').last().click();
+  await person.submit();
+  expect((await Promise.all(links.map((status) => status()))).sort()).toEqual([200, 401]);
+}
+
 export async function useVersions(person: DashboardUser): Promise<void> {
   const { page } = person;
   const name = '<b> größe 100%.html';

@@ -2,7 +2,7 @@
 export const pages: readonly string[] = [
   '',
   ...`buckets volumes servers servers?new images stacks networks security-groups floating-ips access access/iam
-  firewalls detection vpn load-balancers account secrets projects users activity alarms usage costs costs?new machines machines/load machines/log requests bare-metal flavors audit`.split(
+  access/all firewalls detection vpn load-balancers account secrets projects users activity alarms usage costs costs?new machines machines/load machines/log requests bare-metal flavors audit`.split(
     /\s+/,
   ),
 ];

@@ -125,6 +125,9 @@ const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequ
   'POST /metric/v1/aggregation/resource/:resource_type/metric/:metric_name': ofResource,
   'PUT /control/v1/buckets/:name/public-access': () => [{ body: { level: 'read' } }],
   'PUT /control/v1/buckets/:name/website': () => [{ body: { enabled: true } }],
+  'POST /control/v1/buckets/:name/links': () => [
+    { body: { object: 'a', expires_at: '2090-01-01T00:00:00Z' } },
+  ],
   'POST /control/v1/buckets/:name/restore': restore,
   'POST /control/v1/buckets/:name/restore/preview': restore,
   'POST /metric/v1/metric': (ids: Ids) => [

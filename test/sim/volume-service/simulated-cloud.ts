@@ -86,7 +86,7 @@ export async function startSimulatedCloud(
     mirrors: storage.mirrors,
     recordLocalDurability: storage.recordLocalDurability,
     scheduler: storage.scheduler,
-    exportCreators: storage.exportCreators,
+    credentials: storage.credentials,
     keptData: storage.keptData,
     call: async (token, method, path, body, version = '3.0') => {
       const { status, text } = await server.callFor({

@@ -17,6 +17,9 @@ import {
   purposeOf,
   type StoredKeyPair,
   secretOf,
+  suspendedKeyType,
+  suspenderOf,
+  withSuspender,
 } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import * as fields from '../fields.ts';
@@ -314,6 +317,8 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const isKey = keyTypes.includes(type);
           if (isKey) requireKeyPair(pair, projectId);
           await users.get(transaction, userId);
+          const suspender = suspenderAfter(request, before, type);
+          const extra = fields.mergeExtra(before.extra, fields.extraOf(credential, known));
           const after: CredentialRow = {
             ...before,
             user_id: userId,
@@ -324,7 +329,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
               credential.blob === undefined
                 ? before.sealed_blob
                 : core.sealer.seal(purposeOf(before.id), credential.blob),
-            extra: fields.mergeExtra(before.extra, fields.extraOf(credential, known)),
+            extra: isKey ? withSuspender(extra, suspender) : extra,
           };
           await credentials.update(transaction, after);
           return after;
@@ -345,6 +350,18 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       },
     }),
   ];
+}
+
+/** Only an administrator changes a key that an administrator has suspended. */
+function suspenderAfter(request: Request, before: CredentialRow, type: string) {
+  const present = suspenderOf(before);
+  if (present === 'administrator' && !request.may('identity:list_credentials'))
+    throw forbidden(
+      'An administrator has suspended this key. Ask an administrator to resume it, or create a new key.',
+    );
+  if (type !== suspendedKeyType) return undefined;
+  const isHolder = before.user_id === callerOf(request).userId;
+  return isHolder ? (present ?? 'holder') : 'administrator';
 }
 
 function requireKeyPair(pair: StoredKeyPair | undefined, projectId: string | null): void {

@@ -1,7 +1,7 @@
 /** The name, creation date, expiry, last use and suspension of EC2 keys. */
 import { inParallel, isFailure, isoMicros } from '#common';
 import type { IdentityCore } from '../../core.ts';
-import { keyPairOf, suspendedKeyType } from '../../rules/s3-keys.ts';
+import { keyPairOf, suspendedKeyType, suspenderOf } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import { parseExtra } from '../fields.ts';
 
@@ -12,6 +12,7 @@ export interface KeyDetails {
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
   readonly is_suspended: boolean;
+  readonly suspended_by?: 'holder' | 'administrator' | undefined;
 }
 
 const readsInFlightMax = 8;
@@ -46,6 +47,7 @@ export async function describeKeys(
       expires_at: timeOf(pair?.expiresAtUs),
       last_used_at: timeOf(usedMs && usedMs * 1000),
       is_suspended: row.type === suspendedKeyType,
+      ...(row.type === suspendedKeyType && { suspended_by: suspenderOf(row) }),
     };
   });
   return details;

@@ -69,6 +69,7 @@ function stricterTerms(all: readonly KeyTerms[]): KeyTerms {
     ...all.at(-1),
     ...(expiries.length > 0 && { expiresMs: Math.min(...expiries) }),
     ...(policy !== null && { policy }),
+    ...(all.some(({ isSuspended }) => isSuspended) && { isSuspended: true }),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Assembles the sharing of IAM in each member of a joined region. See DESIGN.md. */
+
 import {
   type Clock,
   Failure,
@@ -13,6 +14,7 @@ import type { Records } from '#objects';
 import { type Authenticator, accountOf } from '../../../authenticator.ts';
 import { SecretCipher } from '../secret-cipher.ts';
 import { SessionTokens, type TokenKeys } from '../session-tokens.ts';
+import { isGroundValid } from '../sharing-records.ts';
 import { IamStore } from '../store.ts';
 import { kinds, partitionOf } from './documents.ts';
 import { answerOf, batchOf, type ExchangeParts, exchange, type IamCalls } from './exchange.ts';
@@ -44,7 +46,7 @@ export interface IamLink {
 export interface SharedIamParts extends TokenKeys {
   readonly link: IamLink;
   readonly records: Records;
-  readonly authenticator: Pick<Authenticator, 's3Secret'>;
+  readonly authenticator: Pick<Authenticator, 's3Secret' | 'findUser'>;
   readonly clock: Clock;
   readonly log: Logger;
   call(region: string, isUrgent: boolean): IamCalls;
@@ -97,7 +99,7 @@ export class SharedIam {
         return link.isReachable(home) ? 'reachable' : 'unreachable';
       },
       peers: () => link.list().map(({ id, name }) => ({ id, isReachable: link.isReachable(name) })),
-      isKeystoneKeyValid: async (key) => (await parts.authenticator.s3Secret(key)) !== undefined,
+      isKeystoneKeyValid: (key) => isGroundValid(parts.authenticator, key),
       noteChange: (account) => store.sharing.noteChange(account, randomHex(random, 8)),
       forget: parts.forget,
     };
