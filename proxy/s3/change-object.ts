@@ -35,7 +35,6 @@ export async function changeObject(
       },
       {
         keepModified: true,
-        wasRead: true,
         ...options,
         ...(versionId === undefined ? {} : { versionId }),
       },

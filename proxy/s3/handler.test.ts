@@ -65,9 +65,8 @@ describe('the route table', () => {
   });
 });
 
-test('an undecided write is a conflict only for conditional requests; others are told to retry', () => {
+test('contention is no refusal, since a request may have written before it met any', () => {
   const contended = new Failure('conflict', 'update-contended', 'Nobody knows');
-  expect(renderedError(contended, true).code).toBe('ConditionalRequestConflict');
   const plain = renderedError(contended);
   expect(plain).toMatchObject({ status: 503, code: 'SlowDown', headers: { 'retry-after': '1' } });
 });

@@ -234,10 +234,7 @@ function note(log: AccessLog, exchange: Exchange, { progress, reply, clock }: No
     container: trace.container,
     operation: trace.operation,
     status: reply.status,
-    errorCode:
-      exchange.failure === undefined
-        ? undefined
-        : renderedError(exchange.failure, hasCondition(exchange)).code,
+    errorCode: exchange.failure === undefined ? undefined : renderedError(exchange.failure).code,
     bytesSent: length === undefined ? undefined : Number(length),
     tookMs: clock.monotonicMs() - exchange.startedMs,
   });
@@ -464,15 +461,12 @@ function controlOperation(method: string, { bucket }: S3Address) {
   return { name: route.operation, run: route.run };
 }
 
-const hasCondition = ({ headers }: Exchange): boolean =>
-  headers['if-match'] !== undefined || headers['if-none-match'] !== undefined;
-
 function refuse(
   error: unknown,
   exchange: Exchange,
   ids: Omit<S3ErrorContext, 'resource'>,
 ): S3Reply {
-  const rendered = renderedError(error, hasCondition(exchange));
+  const rendered = renderedError(error);
   const headers = { 'content-type': 'application/xml', ...rendered.headers };
   if (exchange.method === 'HEAD' || rendered.status === 304)
     return { status: rendered.status, headers };

@@ -110,9 +110,6 @@ export const errorTable = {
     'Your previous request to create the named bucket succeeded and you already own it.',
   ),
   BucketNotEmpty: conflict('The bucket you tried to delete is not empty'),
-  ConditionalRequestConflict: conflict(
-    'The conditional request cannot succeed due to a conflicting operation against this resource.',
-  ),
   EntityTooLarge: invalid('Your proposed upload exceeds the maximum allowed size'),
   EntityTooSmall: invalid('Your proposed upload is smaller than the minimum allowed size'),
   IllegalLocationConstraintException: invalid(

@@ -57,7 +57,7 @@ const ofService: Readonly<Record<ObjectFailureCode | ClusterFailureCode, S3Code>
   'row-malformed': 'InternalError',
   'service-closed': 'ServiceUnavailable',
   'no-quorum': 'SlowDown',
-  'update-contended': 'ConditionalRequestConflict',
+  'update-contended': 'SlowDown',
   'row-too-large': 'MetadataTooLarge',
   'blob-missing': 'InternalError',
   'blob-corrupt': 'InternalError',
@@ -94,17 +94,13 @@ function isServiceCode(code: string): code is ObjectFailureCode | ClusterFailure
 /** Sent with every 503. */
 export const retryLater = { 'retry-after': '1' };
 
-/**
- * Messages of lower layers are only logged. An undecided write is a 409 only if the request had a
- * condition. Otherwise it is a 503, which SDKs retry.
- */
-export function renderedError(thrown: unknown, hasCondition = false): RenderedError {
+/** Messages of lower layers are only logged. */
+export function renderedError(thrown: unknown): RenderedError {
   if (thrown instanceof S3Failure) {
     const { s3Code: code, message, details, headers } = thrown;
     return { code, status: errorTable[code].status, message, details, headers };
   }
-  const found = codeOf(thrown);
-  const code = found === 'ConditionalRequestConflict' && !hasCondition ? 'SlowDown' : found;
+  const code = codeOf(thrown);
   const { status } = errorTable[code];
   const headers = status === 503 ? retryLater : {};
   const message = ownMessageOf(thrown) ?? errorTable[code].message;
