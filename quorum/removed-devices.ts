@@ -33,6 +33,7 @@ function withoutVote(service: DeviceService): DeviceService {
     get connections() {
       return service.connections ?? 0;
     },
+    rowOwner: undefined,
     readRow: refuse,
     acceptRow: refuse,
     prepareRow: refuse,

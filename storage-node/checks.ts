@@ -69,6 +69,8 @@ export function checkVersion(version: Version): void {
 export function checkRowWrite(write: RowWrite): void {
   checkRowKey(write.key);
   checkVersion(write.version);
+  if (write.source !== undefined) checkVersion(write.source);
+  if (write.expected !== undefined) checkVersion(write.expected);
   checkCount(write.bytes, 'bytes');
   if (write.heldSinceUs !== undefined) checkCount(write.heldSinceUs, 'heldSinceUs');
   if (write.meta.length > rowMetaBytesMax)

@@ -2,7 +2,7 @@
  * The CASPaxos acceptor of a row. It is pure, and shared by the disk and in-memory devices. The
  * accepted version never decreases, and nothing older than a promise is accepted after it.
  */
-import { compareVersions, type Version } from '#wire';
+import { compareVersions, noVersion, sameVersion, type Version } from '#wire';
 
 export interface RegisterState {
   readonly accepted: Version | undefined;
@@ -18,8 +18,15 @@ export type AcceptDecision =
 const write: AcceptDecision = Object.freeze({ decision: 'write' });
 const repeated: AcceptDecision = Object.freeze({ decision: 'repeated' });
 
-export function decideAccept(state: RegisterState, version: Version): AcceptDecision {
+/** With `expected`, this is a prepare and an accept in one step, for a row with one replica. */
+export function decideAccept(
+  state: RegisterState,
+  version: Version,
+  expected?: Version,
+): AcceptDecision {
   const { accepted, promised } = state;
+  if (expected !== undefined && !sameVersion(accepted ?? noVersion, expected))
+    return { decision: 'superseded', by: newer(accepted ?? noVersion, promised) };
   if (accepted !== undefined) {
     const order = compareVersions(version, accepted);
     // Repeating the acknowledgement is safe, whatever was promised since.

@@ -90,6 +90,33 @@ function rowContract(use: () => DeviceService): void {
     expect((await use().readRow(keyOf('a'), { body: false }))?.meta).toEqual(meta);
   });
 
+  test('a write with an expected version needs the row to have it', async () => {
+    const swap = async (timeUs: number, expected: number) =>
+      (await use().acceptRow(writeOf('a', at(timeUs), { expected: at(expected, expected && 1) })))
+        .outcome;
+    expect([await swap(2, 1), await swap(3, 0), await swap(4, 0), await swap(5, 3)]).toEqual([
+      ...['superseded', 'ok', 'superseded', 'ok'],
+    ]);
+    await use().prepareRow(keyOf('a'), at(9));
+    expect(await swap(8, 5)).toBe('superseded');
+  });
+
+  test("returns a row's accepted versions with their sources, on request", async () => {
+    const rewrite = { version: { ...at(6), epoch: 1 }, source: at(5) };
+    await use().acceptRow(writeOf('a', at(3), { source: at(3) }));
+    await use().acceptRow(writeOf('b', at(5), { source: at(4) }));
+    // A reader's copy overtakes the write itself.
+    await use().acceptRow(writeOf('a', at(5), { copied: true }));
+    await use().acceptRow(writeOf('a', at(5), { source: at(5) }));
+    await use().acceptRow(writeOf('a', at(4), { source: at(4) }));
+    await use().acceptRow(writeOf('a', at(6), rewrite));
+    const since = async (timeUs: number) =>
+      (await use().readRow(keyOf('a'), { body: false, historySince: at(timeUs) }))?.history;
+    const accepted = [rewrite, { version: at(5), source: at(5) }, { version: at(5) }];
+    expect(await since(4)).toEqual({ accepted, isComplete: true });
+    expect((await since(1))?.accepted).toEqual([...accepted, { version: at(3), source: at(3) }]);
+  });
+
   test('accepting the same version again is ok', async () => {
     await use().acceptRow(writeOf('a', at(5)));
     expect(await use().acceptRow(writeOf('a', at(5)))).toMatchObject({

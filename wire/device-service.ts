@@ -17,6 +17,7 @@
 
 import type { DeviceScanReply, DeviceScanRequest, PartitionName } from './device-scan.ts';
 import type { DiskStatus } from './disk-status.ts';
+import type { RowOwnerService } from './row-owner.ts';
 import type { SparseScan } from './sparse-scan.ts';
 import type { Version } from './versions.ts';
 
@@ -45,7 +46,24 @@ export interface Row {
   readonly bodyLength: number;
   /** The inline body, if it was requested. At most `rowBodyBytesMax`. */
   readonly body?: Buffer;
+  /** Present if it was requested, except from a node of release 0.7. */
+  readonly history?: RowHistory;
 }
+
+export interface RowParts {
+  readonly body: boolean;
+  /** Asks for the history from this version on. */
+  readonly historySince?: Version;
+}
+
+/** What a device remembers of the versions of a row that it has accepted, newest first. */
+export interface RowHistory {
+  readonly accepted: readonly AcceptedVersion[];
+  /** False if the device has forgotten some of the requested versions. */
+  readonly isComplete: boolean;
+}
+
+export type AcceptedVersion = Pick<RowWrite, 'version' | 'source'>;
 
 export const rowMetaBytesMax = 4 * 1024 * 1024;
 export const rowBodyBytesMax = 64 * 1024;
@@ -61,6 +79,16 @@ export interface RowWrite {
   readonly key: RowKey;
   /** The ballot under which this value is accepted. */
   readonly version: Version;
+  /**
+   * `version` for a new value, and for a rewrite the version that the value had. Absent for a copy,
+   * and in the writes of release 0.7.
+   */
+  readonly source?: Version;
+  /**
+   * The write is `superseded` unless the row has this version, or is unknown for `noVersion`.
+   * A node of release 0.7 ignores the condition.
+   */
+  readonly expected?: Version | undefined;
   readonly deleted: boolean;
   readonly meta: Buffer;
   readonly bytes: number;
@@ -86,7 +114,8 @@ export const referenceFenceScope = 'references-held';
  * - `ok`: the row is on disk. `previous` is the replaced row, without its body. With `refilling`,
  *   the device has lost data, so a newer version may exist. Accepting the current version again is
  *   `ok`, and replaces a corrupt copy.
- * - `superseded`: nothing changed, because the newer version `by` was accepted or promised.
+ * - `superseded`: nothing changed, because the newer version `by` was accepted or promised, or
+ *   because the row has the version `by` and not the expected one.
  */
 export type AcceptOutcome =
   | { readonly outcome: 'ok'; readonly previous: Row | undefined; readonly refilling?: true }
@@ -235,8 +264,10 @@ export interface DeviceService {
   readonly uploadBytesPerMs?: number | undefined;
   /** For a remote device: a count of its connections, so that failures of earlier ones expire. */
   readonly connections?: number;
+  /** For a remote device: set while its node is connected, and runs the writes of its rows. */
+  readonly rowOwner?: RowOwnerService | undefined;
   /** Returns the row or its tombstone, or undefined if the device has neither. */
-  readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined>;
+  readRow(key: RowKey, want: RowParts): Promise<Row | undefined>;
   acceptRow(write: RowWrite): Promise<AcceptOutcome>;
   prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome>;
   scanRows(request: ScanRequest): Promise<ScanPage>;

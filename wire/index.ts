@@ -13,6 +13,7 @@ export {
   isRevoked,
   isTrustedPeer,
 } from './peer-certificate.ts';
+export type * from './row-owner.ts';
 export { type DeviceServer, type ServeParts, serveDevices } from './server/serve-devices.ts';
 export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';

@@ -17,6 +17,7 @@ import {
   purgeFenceScope,
   type Row,
   type RowKey,
+  type RowParts,
   type RowWrite,
   referenceFenceScope,
   type ScanPage,
@@ -127,7 +128,7 @@ class Device implements MemoryDevice {
     return after;
   }
 
-  async readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
+  async readRow(key: RowKey, want: RowParts): Promise<Row | undefined> {
     checkRowKey(key);
     this.checkReadable();
     this.checkNotRefilling();
@@ -135,11 +136,14 @@ class Device implements MemoryDevice {
     const register = this.rows.find(key);
     if (register?.row === undefined) return undefined;
     if (register.corrupt) throw rowCorrupt(key, 'damaged');
-    return want.body ? register.row : withoutBody(register.row);
+    const row = want.body ? register.row : withoutBody(register.row);
+    const { historySince } = want;
+    return historySince === undefined ? row : this.rows.history.addTo(key, row, historySince);
   }
 
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
     checkRowWrite(write);
+    if (write.expected !== undefined) this.checkNotRefilling();
     this.admit(write.meta.length + write.body.length, classOfRow(write, this.sizeOf(write.key)));
     this.checkRowFence(write.key.fence);
     if ((write.heldSinceUs ?? Infinity) < this.blobs.fenceOf(referenceFenceScope))
@@ -148,10 +152,11 @@ class Device implements MemoryDevice {
     const state = { accepted: register.row?.version, promised: register.promised };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
     if (by !== undefined) return { outcome: 'superseded', by };
-    const decision = decideAccept(state, write.version);
+    const decision = decideAccept(state, write.version, write.expected);
     if (decision.decision === 'superseded') return { outcome: 'superseded', by: decision.by };
     const previous = register.row === undefined ? undefined : withoutBody(register.row);
     const promised = register.promised;
+    if (!this.refilling) this.rows.history.note(write, state.accepted);
     if (decision.decision === 'write') this.rows.replace(write.key, register, write);
     else if (register.corrupt) {
       this.rows.replace(write.key, register, write);

@@ -13,6 +13,7 @@ import {
   sameVersion,
   type Version,
 } from '#wire';
+import { AcceptHistory } from '../accept-history.ts';
 import { scanBytesMax } from '../checks.ts';
 import { addSums, aggregateOf, count, emptySums, type Sums, sumsOfOmitted } from '../digest.ts';
 import { MemoryFeed } from './memory-feed.ts';
@@ -34,6 +35,7 @@ interface Partition {
 export class MemoryRows {
   private readonly partitions = new Map<string, Partition>();
   readonly feed = new MemoryFeed();
+  readonly history = new AcceptHistory();
   rows = 0;
   quarantined = 0;
   healed = 0;

@@ -18,6 +18,7 @@ import {
   type PrepareOutcome,
   type Row,
   type RowKey,
+  type RowParts,
   type RowWrite,
   type ScanPage,
   type ScanRequest,
@@ -137,12 +138,15 @@ export class DiskDevice implements DeviceStore {
     if (this.parts.space.closed) throw refusalOf('closed');
   }
 
-  async readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
+  async readRow(key: RowKey, want: RowParts): Promise<Row | undefined> {
     checkRowKey(key);
     this.checkReadable();
     this.parts.refill.check();
     this.upkeep.noteRead();
-    return this.parts.rows.read(key, want.body);
+    const { rows } = this.parts;
+    const reading = rows.read(key, want.body);
+    if (want.historySince === undefined) return reading;
+    return rows.history.addTo(key, await reading, want.historySince);
   }
 
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
@@ -158,7 +162,7 @@ export class DiskDevice implements DeviceStore {
       pacer.beginWrite();
       try {
         const isRefilling = refill.active;
-        const outcome = await rows.accept(write);
+        const outcome = await rows.accept(write, isRefilling);
         return isRefilling && outcome.outcome === 'ok' ? { ...outcome, refilling: true } : outcome;
       } finally {
         pacer.endWrite();

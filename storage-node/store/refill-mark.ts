@@ -68,7 +68,8 @@ export class RefillMark {
   }
 
   /** The purge fence is lost too, so a late write could resurrect a purged row through repair. */
-  checkWrite({ copied, version }: RowWrite, clock: Clock): void {
+  checkWrite({ copied, version, expected }: RowWrite, clock: Clock): void {
+    if (expected !== undefined) this.check();
     if (this.active && copied !== true && version.timeUs < clock.latestUs() - lateUs)
       throw refilling();
   }

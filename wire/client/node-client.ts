@@ -84,6 +84,7 @@ class Connection implements NodeClient {
   private readonly retiring = new Set<Exchange>();
   private lastFailure: Failure | undefined;
   private wantsControl = false;
+  private ownsRows = false;
   private bulkSeenMs = Number.NEGATIVE_INFINITY;
   private attempts = 0;
   private closed = false;
@@ -112,6 +113,7 @@ class Connection implements NodeClient {
     const connection = {
       exchange: (channel: Channel) => this.current(channel),
       connections: () => this.heartbeat.returns,
+      ownsRows: () => this.connected && this.ownsRows,
       contact: this.heartbeat,
       wholeBlobs: this.wholeBlobs,
       uploads: this.uploads,
@@ -186,9 +188,10 @@ class Connection implements NodeClient {
     this.main = main;
   }
 
-  private welcomed({ devices, offersGrpc }: Greeting, greetedEpoch: number): void {
+  private welcomed({ devices, offersGrpc, ownsRows }: Greeting, greetedEpoch: number): void {
     const { settings, log } = this.parts;
     this.devices = devices;
+    this.ownsRows = ownsRows === true;
     this.connected = true;
     this.attempts = 0;
     if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);

@@ -17,6 +17,7 @@ import {
   writeScan,
   writeVersionField,
 } from '../codec/messages.ts';
+import { readAttemptOutcome } from '../codec/owner-messages.ts';
 import { payloadBytesMin } from '../codec/payload.ts';
 import { acceptOutcome, prepareOutcome, readRowReply } from '../codec/replies.ts';
 import type { DeviceScanReply, DeviceScanRequest } from '../device-scan.ts';
@@ -35,12 +36,14 @@ import {
   type PrepareOutcome,
   type Row,
   type RowKey,
+  type RowParts,
   type RowWrite,
   type ScanPage,
   type ScanRequest,
   scanRowsMax,
 } from '../device-service.ts';
 import { lentBytesMin, lentView } from '../lent-view.ts';
+import type { AttemptOutcome, RowAttempt, RowOwnerService } from '../row-owner.ts';
 import type { WireSettings } from '../settings.ts';
 import type { Version } from '../versions.ts';
 import {
@@ -62,6 +65,7 @@ export interface DeviceConnection {
   readonly exchange: (channel: Channel) => Exchange;
   readonly contact: NodeContact;
   readonly connections: () => number;
+  readonly ownsRows: () => boolean;
   /** Limits the unacknowledged bytes of whole blobs, which leaves capacity for other requests. */
   readonly wholeBlobs: Gate;
   readonly uploads: UploadWindow;
@@ -78,7 +82,10 @@ const asSmallBlob: Route = { ...batched, channel: 'blobs' };
 const asLargeBlob: Route = { channel: 'blobs', alone: true, isBulk: true };
 const asBlobRead: Route = { ...asLargeBlob, alone: false };
 
-export class RemoteDevice implements DeviceService {
+const rowRouteOf = ({ body }: RowWrite): Route =>
+  body.length < payloadBytesMin ? asRow : asLargeRow;
+
+export class RemoteDevice implements DeviceService, RowOwnerService {
   private readonly number: number;
   private readonly connection: DeviceConnection;
   private readonly settings: WireSettings;
@@ -101,7 +108,20 @@ export class RemoteDevice implements DeviceService {
     return this.connection.contact;
   }
 
-  readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
+  get rowOwner(): RowOwnerService | undefined {
+    return this.connection.ownsRows() ? this : undefined;
+  }
+
+  writeRow(attempt: RowAttempt): Promise<AttemptOutcome> {
+    return this.call(
+      frameKind.written,
+      readAttemptOutcome,
+      (to) => writeRowWrite(to, frameKind.writeRow, attempt),
+      rowRouteOf(attempt),
+    );
+  }
+
+  readRow(key: RowKey, want: RowParts): Promise<Row | undefined> {
     return this.call(
       frameKind.row,
       (content, memory) => withLentBody(readRowReply(content).row, memory),
@@ -109,6 +129,7 @@ export class RemoteDevice implements DeviceService {
         const start = to.begin(frameKind.readRow);
         writeKey(to, 1, key);
         to.bool(2, want.body);
+        if (want.historySince !== undefined) writeVersionField(to, 3, want.historySince);
         to.end(start);
       },
       asRow,
@@ -120,7 +141,7 @@ export class RemoteDevice implements DeviceService {
       frameKind.accepted,
       (content) => acceptOutcome(readRowReply(content)),
       (to) => writeRowWrite(to, frameKind.acceptRow, write),
-      write.body.length < payloadBytesMin ? asRow : asLargeRow,
+      rowRouteOf(write),
     );
   }
 

@@ -36,6 +36,8 @@ export const frameKind = {
   status: 33,
   survey: 34,
   surveyed: 35,
+  writeRow: 36,
+  written: 37,
 } as const;
 
 export const protocolVersion = 1;

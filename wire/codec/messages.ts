@@ -2,6 +2,7 @@
 
 import { Failure } from '#common';
 import {
+  type AcceptedVersion,
   type Aggregate,
   type BlobInfo,
   type BlobKey,
@@ -11,12 +12,13 @@ import {
   type DeviceStatus,
   type Fence,
   type Row,
+  type RowHistory,
   type RowKey,
-  type RowWrite,
   type ScanPage,
   type ScanRequest,
   scanRowsMax,
 } from '../device-service.ts';
+import type { RowAttempt } from '../row-owner.ts';
 import type { SparseScan } from '../sparse-scan.ts';
 import { inEpoch, noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
@@ -83,8 +85,45 @@ export function writeRow(to: Encoder, field: number, row: Row): void {
   if (row.meta.length > 0) to.bytes(4, row.meta);
   to.uint(5, row.bytes);
   to.uint(6, row.bodyLength);
+  if (row.history !== undefined) writeHistory(to, 8, row.history);
   if (row.body !== undefined) to.bytes(7, row.body);
   to.end(start);
+}
+
+function writeHistory(to: Encoder, field: number, history: RowHistory): void {
+  const start = to.begin(field);
+  for (const { version, source } of history.accepted) {
+    const entry = to.begin(1);
+    writeVersionField(to, 1, version);
+    if (source !== undefined) writeVersionField(to, 2, source);
+    to.end(entry);
+  }
+  to.bool(2, history.isComplete);
+  to.end(start);
+}
+
+function readHistory(from: Decoder): RowHistory {
+  const accepted: AcceptedVersion[] = [];
+  let isComplete = false;
+  for (let field = from.field(); field !== 0; field = from.field()) {
+    if (field === 1) {
+      if (accepted.length >= scanRowsMax) throw badMessage('too many versions');
+      accepted.push(readAccepted(from.message()));
+    } else if (field === 2) isComplete = from.bool();
+    else from.skip();
+  }
+  return { accepted, isComplete };
+}
+
+function readAccepted(from: Decoder): AcceptedVersion {
+  let version = noVersion;
+  let source: Version | undefined;
+  for (let field = from.field(); field !== 0; field = from.field()) {
+    if (field === 1) version = readVersionField(from.message());
+    else if (field === 2) source = readVersionField(from.message());
+    else from.skip();
+  }
+  return source === undefined ? { version } : { version, source };
 }
 
 export function readRow(from: Decoder): Row {
@@ -95,6 +134,7 @@ export function readRow(from: Decoder): Row {
   let bytes = 0;
   let bodyLength = 0;
   let body: Buffer | undefined;
+  let history: RowHistory | undefined;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) sort = from.string();
     else if (field === 2) version = readVersionField(from.message());
@@ -103,19 +143,25 @@ export function readRow(from: Decoder): Row {
     else if (field === 5) bytes = from.uint();
     else if (field === 6) bodyLength = from.uint32();
     else if (field === 7) body = from.bytes();
+    else if (field === 8) history = readHistory(from.message());
     else from.skip();
   }
   const row = { sort, version, deleted, meta, bytes, bodyLength };
-  return body === undefined ? row : { ...row, body };
+  const whole = body === undefined ? row : { ...row, body };
+  return history === undefined ? whole : { ...whole, history };
 }
 
-export function writeRowWrite(to: Encoder, field: number, write: RowWrite): void {
+export function writeRowWrite(to: Encoder, field: number, write: RowAttempt): void {
   const start = to.begin(field);
   writeKey(to, 1, write.key);
   writeVersionField(to, 2, write.version);
   to.bool(3, write.deleted);
   if (write.meta.length > 0) to.bytes(4, write.meta);
   to.uint(5, write.bytes);
+  // These precede the body, which is received without a copy only if it comes last.
+  if (write.source !== undefined) writeVersionField(to, 10, write.source);
+  if (write.expected !== undefined) writeVersionField(to, 11, write.expected);
+  to.bool(12, write.hasLost === true);
   if (write.body.length > 0) to.bytes(6, write.body);
   to.bool(7, write.copied === true);
   to.bool(8, write.frees === true);
@@ -123,16 +169,14 @@ export function writeRowWrite(to: Encoder, field: number, write: RowWrite): void
   to.end(start);
 }
 
-export function readRowWrite(from: Decoder): RowWrite {
+export function readRowWrite(from: Decoder): RowAttempt {
   let key: RowKey | undefined;
   let version = noVersion;
   let deleted = false;
   let meta = empty;
   let bytes = 0;
   let body = empty;
-  let copied = false;
-  let frees = false;
-  let heldSinceUs = 0;
+  const rest: { -readonly [Name in keyof RowAttempt]?: RowAttempt[Name] } = {};
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readKey(from.message());
     else if (field === 2) version = readVersionField(from.message());
@@ -140,16 +184,18 @@ export function readRowWrite(from: Decoder): RowWrite {
     else if (field === 4) meta = from.bytes();
     else if (field === 5) bytes = from.uint();
     else if (field === 6) body = from.bytes();
-    else if (field === 7) copied = from.bool();
-    else if (field === 8) frees = from.bool();
-    else if (field === 9) heldSinceUs = from.uint();
+    else if (field === 7) rest.copied = from.bool();
+    else if (field === 8) rest.frees = from.bool();
+    else if (field === 9) {
+      const heldSinceUs = from.uint();
+      if (heldSinceUs !== 0) rest.heldSinceUs = heldSinceUs;
+    } else if (field === 10) rest.source = readVersionField(from.message());
+    else if (field === 11) rest.expected = readVersionField(from.message());
+    else if (field === 12) rest.hasLost = from.bool();
     else from.skip();
   }
   if (key === undefined) throw badMessage('a row without key');
-  const write = { key, version, deleted, meta, bytes, body };
-  if (!copied && !frees && heldSinceUs === 0) return write;
-  const flags = { ...(copied ? { copied } : {}), ...(frees ? { frees } : {}) };
-  return { ...write, ...flags, ...(heldSinceUs === 0 ? {} : { heldSinceUs }) };
+  return Object.assign(rest, { key, version, deleted, meta, bytes, body });
 }
 
 export function writeScan(to: Encoder, field: number, scan: ScanRequest): void {

@@ -11,6 +11,7 @@ export const payloadBytesMin = outsideBytesMin;
 
 const payloadFields: Readonly<Record<number, number>> = {
   [frameKind.acceptRow]: 6,
+  [frameKind.writeRow]: 6,
   [frameKind.putBlob]: 2,
   [frameKind.appendBlob]: 2,
 };

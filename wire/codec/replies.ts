@@ -1,6 +1,6 @@
 /** The codec of handshakes, failures, and the requests and replies for single rows. */
 import { Failure, type FailureKind, messageOf } from '#common';
-import type { AcceptOutcome, PrepareOutcome, Row, RowKey } from '../device-service.ts';
+import type { AcceptOutcome, PrepareOutcome, Row, RowKey, RowParts } from '../device-service.ts';
 import { noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';
@@ -16,6 +16,8 @@ export interface Greeting {
   readonly devices: readonly number[];
   /** Welcome: the same port serves both transports. */
   readonly offersGrpc?: boolean;
+  /** Welcome: the node answers `write_row`. */
+  readonly ownsRows?: boolean;
   /** The epoch of the sender's ring, 0 while unknown. */
   readonly ringEpoch: number;
 }
@@ -37,6 +39,7 @@ export function writeWelcome(to: Encoder, greeting: Greeting): void {
   for (const device of greeting.devices) to.element(3, device);
   to.uint(4, greeting.ringEpoch);
   to.bool(5, greeting.offersGrpc === true);
+  to.bool(6, greeting.ownsRows === true);
   to.end(start);
 }
 
@@ -49,6 +52,7 @@ export function readGreeting(kind: number, from: Decoder): Greeting {
   const devices: number[] = [];
   let ringEpoch = 0;
   let offersGrpc = false;
+  let ownsRows = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) protocol = from.uint32();
     else if (field === 2) cluster = from.string();
@@ -58,9 +62,11 @@ export function readGreeting(kind: number, from: Decoder): Greeting {
       devices.push(...from.uints());
     } else if (field === 4) ringEpoch = from.uint();
     else if (field === 5 && kind === frameKind.welcome) offersGrpc = from.bool();
+    else if (field === 6 && kind === frameKind.welcome) ownsRows = from.bool();
     else from.skip();
   }
-  return { protocol, cluster, client, devices, ringEpoch, ...(offersGrpc ? { offersGrpc } : {}) };
+  const offers = { ...(offersGrpc && { offersGrpc }), ...(ownsRows && { ownsRows }) };
+  return { protocol, cluster, client, devices, ringEpoch, ...offers };
 }
 
 export function writeFailed(to: Encoder, error: unknown): void {
@@ -109,16 +115,18 @@ export function readFailed(from: Decoder): Failure {
   return new Failure(kind, code, message, isReclaiming ? { facts: { isReclaiming } } : {});
 }
 
-export function readReadRow(from: Decoder): { readonly key: RowKey; readonly body: boolean } {
+export function readReadRow(from: Decoder): RowParts & { readonly key: RowKey } {
   let key: RowKey | undefined;
+  let historySince: Version | undefined;
   let body = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readKey(from.message());
     else if (field === 2) body = from.bool();
+    else if (field === 3) historySince = readVersionField(from.message());
     else from.skip();
   }
   if (key === undefined) throw badMessage('a read without key');
-  return { key, body };
+  return historySince === undefined ? { key, body } : { key, body, historySince };
 }
 
 export function readPrepare(from: Decoder): { readonly key: RowKey; readonly ballot: Version } {

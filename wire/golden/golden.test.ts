@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { readDeviceScan, readDeviceScanReply } from '../codec/device-scan-messages.ts';
 import { type Frame, frameKind, readFrames } from '../codec/frames.ts';
 import { readRowWrite, readStatus } from '../codec/messages.ts';
-import { readGreeting } from '../codec/replies.ts';
+import { readAttemptOutcome } from '../codec/owner-messages.ts';
+import { readGreeting, readRowReply } from '../codec/replies.ts';
 import golden from './frame-extensions-1.json' with { type: 'json' };
 
 const key = { table: 'object', partition: 'p', sort: 's', hash: 1 };
@@ -51,4 +52,20 @@ test('the status of a device that lacks fragments', () => {
 
 test('the end of a rebuild', () => {
   expect(readDeviceScan(contentOf(golden.rebuilt, frameKind.survey))).toEqual({ what: 'rebuilt' });
+});
+
+test("an attempt for a row's owner, and its outcome", () => {
+  expect(readRowWrite(contentOf(golden.writeRow, frameKind.writeRow))).toMatchObject({
+    ...{ key, version, source: version, expected: { timeUs: 2, coordinator: 1 } },
+    ...{ hasLost: true, body: Buffer.from('b') },
+  });
+  const outcome = readAttemptOutcome(contentOf(golden.written, frameKind.written));
+  expect(outcome).toEqual({ outcome: 'refused', by: version });
+});
+
+test("a row's history", () => {
+  expect(readRowReply(contentOf(golden.history, frameKind.row)).row?.history).toEqual({
+    accepted: [{ version, source: { timeUs: 2, coordinator: 1 } }],
+    isComplete: true,
+  });
 });

@@ -16,6 +16,7 @@ import {
   writeScanPage,
   writeStatus,
 } from '../codec/messages.ts';
+import { writeAttemptOutcome } from '../codec/owner-messages.ts';
 import { readPrepare, readReadRow, writeRowReply } from '../codec/replies.ts';
 import type {
   BlobInfo,
@@ -23,8 +24,10 @@ import type {
   BlobListRequest,
   DeviceService,
   Row,
+  RowParts,
   ScanPage,
 } from '../device-service.ts';
+import type { RowOwnerService } from '../row-owner.ts';
 import type { OpenWriters } from './open-writers.ts';
 
 type Write = (to: Encoder) => void;
@@ -36,20 +39,20 @@ export type Reply =
 export interface DeviceRequest {
   readonly frame: Frame;
   readonly device: DeviceService | undefined;
+  readonly rowOwner: RowOwnerService | undefined;
   readonly writers: OpenWriters;
 }
 
 /** Throws synchronously if the request is malformed. Resolves when the device has replied. */
-export function answer({ frame, device, writers }: DeviceRequest): Promise<Reply> {
+export function answer({ frame, device, rowOwner, writers }: DeviceRequest): Promise<Reply> {
   const handle = handlers[frame.kind];
   if (handle === undefined) throw badMessage('an unknown request');
   if (device === undefined) return Promise.reject(noDevice(frame.device));
-  return handle({ device, writers, id: frame.id, content: frame.content });
+  return handle({ device, rowOwner, writers, id: frame.id, content: frame.content });
 }
 
-interface Request {
+interface Request extends Pick<DeviceRequest, 'rowOwner' | 'writers'> {
   readonly device: DeviceService;
-  readonly writers: OpenWriters;
   readonly id: number;
   readonly content: Decoder;
 }
@@ -61,8 +64,8 @@ const done: Reply = (to) => writeEmpty(to, frameKind.done);
 // Each decodes before any await, so that a malformed request ends the whole connection.
 const handlers: Readonly<Record<number, Handler>> = {
   [frameKind.readRow]: ({ device, content }) => {
-    const { key, body } = readReadRow(content);
-    return device.readRow(key, { body }).then((row) => rowReply(frameKind.row, row));
+    const read = readReadRow(content);
+    return device.readRow(read.key, wantOf(read)).then((row) => rowReply(frameKind.row, row));
   },
   [frameKind.acceptRow]: ({ device, content }) => {
     const write = readRowWrite(content);
@@ -70,6 +73,12 @@ const handlers: Readonly<Record<number, Handler>> = {
       if (reply.outcome === 'ok') writeRowReply(to, frameKind.accepted, reply.previous, reply);
       else writeRowReply(to, frameKind.accepted, undefined, { supersededBy: reply.by });
     });
+  },
+  [frameKind.writeRow]: ({ rowOwner, content }) => {
+    if (rowOwner === undefined) throw badMessage('a write for a node that owns no rows');
+    const attempt = readRowWrite(content);
+    const writing = rowOwner.writeRow(attempt);
+    return stored(attempt.body, writing, (reply) => (to) => writeAttemptOutcome(to, reply));
   },
   [frameKind.prepareRow]: ({ device, content }) => {
     const { key, ballot } = readPrepare(content);
@@ -133,6 +142,9 @@ const handlers: Readonly<Record<number, Handler>> = {
       .survey(readDeviceScan(content))
       .then((reply) => (to) => writeDeviceScanReply(to, frameKind.surveyed, reply)),
 };
+
+const wantOf = ({ body, historySince }: RowParts): RowParts =>
+  historySince === undefined ? { body } : { body, historySince };
 
 function rowReply(kind: number, row: Row | undefined): Reply {
   const write: Write = (to) => writeRowReply(to, kind, row);

@@ -10,6 +10,8 @@ import { type RingEpochs, Session, type SessionParts } from './session.ts';
 export interface ServeParts extends Omit<ListenParts, 'serve' | 'drain'> {
   /** By device ID. */
   readonly devices: ReadonlyMap<number, DeviceService>;
+  /** Set by a node with a cluster client. A storage node has none, and owns no rows. */
+  readonly rowOwner?: SessionParts['rowOwner'];
   /** Port 0 selects a free port. */
   readonly address: Address;
   readonly cluster: string;

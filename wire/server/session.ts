@@ -22,6 +22,7 @@ import { payloadBytesMin } from '../codec/payload.ts';
 import { type Greeting, readGreeting, writeFailed, writeWelcome } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
 import { Outbox } from '../outbox.ts';
+import type { RowOwnerService } from '../row-owner.ts';
 import type { WireSettings } from '../settings.ts';
 import type { NodeTransport } from '../transport.ts';
 import { OpenWriters } from './open-writers.ts';
@@ -39,6 +40,7 @@ export interface SessionParts {
   readonly cluster: string;
   readonly ringEpochs: RingEpochs;
   readonly devices: ReadonlyMap<number, DeviceService>;
+  readonly rowOwner?: RowOwnerService | undefined;
   readonly settings: WireSettings;
   readonly clock: Clock;
   readonly log: Logger;
@@ -209,12 +211,14 @@ export class Session {
       devices,
       ringEpoch: this.parts.ringEpochs.current,
       offersGrpc: this.parts.offersGrpc,
+      ownsRows: this.parts.rowOwner !== undefined,
     };
     this.outbox.send(0, 0, (to) => writeWelcome(to, welcome));
   }
 
   private answer(frame: Frame): Promise<Reply> {
-    return answer({ frame, device: this.parts.devices.get(frame.device), writers: this.writers });
+    const { devices, rowOwner } = this.parts;
+    return answer({ frame, device: devices.get(frame.device), rowOwner, writers: this.writers });
   }
 
   private start(frame: Frame, work: Promise<Reply>): void {

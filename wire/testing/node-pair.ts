@@ -44,6 +44,7 @@ export interface NodePairOptions {
   readonly log?: Logger;
   readonly clientLog?: Logger;
   readonly balance?: ServeParts['balance'];
+  readonly rowOwner?: ServeParts['rowOwner'];
   readonly service?: (device: MemoryDevice) => DeviceService;
 }
 
@@ -70,6 +71,7 @@ export async function nodePair(options: NodePairOptions = {}): Promise<NodePair>
     address: options.address ?? { path: join(folder, 'node.sock') },
     tls: options.serverTls ?? 'plaintext',
     balance: options.balance,
+    rowOwner: options.rowOwner,
     settings,
   });
   const client = connectNode({

@@ -10,6 +10,7 @@ import type {
   RowWrite,
   Version,
 } from '#wire';
+import { AcceptHistory } from '../../accept-history.ts';
 import { aggregateOf } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
@@ -57,6 +58,7 @@ const noBody: readonly Buffer[] = [];
 export class Rows {
   readonly records: RowRecords;
   readonly scans: RowScans;
+  readonly history = new AcceptHistory();
   private readonly options: RowsOptions;
   private readonly registers: Registers;
 
@@ -67,11 +69,13 @@ export class Rows {
     this.scans = new RowScans(options.registers, this.records, options.fences);
   }
 
-  accept(write: RowWrite): Promise<AcceptOutcome> {
+  /** A store that is being refilled does not know which version it replaces. */
+  accept(write: RowWrite, isRefilling = false): Promise<AcceptOutcome> {
     const at = named(write.key);
     // Before any await, so that the other replicas in this thread can share the result.
     const fields = recordOf(write);
-    return this.decideWrite(at, () => this.acceptNow(at, write, fields), write.heldSinceUs);
+    const accept = () => this.acceptNow(at, { write, fields }, isRefilling);
+    return this.decideWrite(at, accept, write.heldSinceUs);
   }
 
   private decideWrite<T>(
@@ -91,8 +95,8 @@ export class Rows {
 
   private async acceptNow(
     at: NamedKey,
-    write: RowWrite,
-    fields: RecordFields,
+    { write, fields }: { readonly write: RowWrite; readonly fields: RecordFields },
+    isRefilling: boolean,
   ): Promise<AcceptOutcome> {
     this.options.committer.checkSpace();
     // No await from here to the append, so a later fence becomes durable after this row.
@@ -103,7 +107,7 @@ export class Rows {
     const state = { accepted: before.row?.version, promised: before.promise?.ballot };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
     if (by !== undefined) return { outcome: 'superseded', by };
-    const decision = decideAccept(state, write.version);
+    const decision = decideAccept(state, write.version, write.expected);
     if (decision.decision === 'superseded') {
       // Report the conflicting version only once it is durable.
       await pending?.done;
@@ -115,6 +119,7 @@ export class Rows {
       isRepeated && before.row?.lost !== true
         ? pending?.done
         : this.write(at, { write, fields }, before, isRepeated ? before.promise : undefined);
+    if (!isRefilling) this.history.note(write, state.accepted);
     await done;
     return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
