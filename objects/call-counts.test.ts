@@ -42,10 +42,10 @@ async function start() {
 test('creating and deleting a bucket', async () => {
   const { containers, callsOf } = await start();
   const create = () => containers.create({ account: 'a', name: 'box' });
-  expect(await callsOf(create)).toEqual({ reads: 1, prepares: 2, writes: 2 });
+  expect(await callsOf(create)).toEqual({ reads: 2, prepares: 2, writes: 2 });
   expect(await callsOf(create)).toEqual({ reads: 2 });
   const deletion = await callsOf(() => containers.delete('a', 'box'));
-  expect(deletion).toEqual({ reads: 1, prepares: 2, writes: 2, scans: 1, digests: 4 });
+  expect(deletion).toEqual({ reads: 3, prepares: 2, writes: 2, scans: 1, digests: 4 });
 });
 
 test('completing an upload of two parts', async () => {
@@ -56,20 +56,20 @@ test('completing an upload of two parts', async () => {
     [1, 2].map((number) => uploads.putPart({ ...upload, number, body })),
   );
   const completion = await callsOf(() => uploads.complete({ ...upload, parts }));
-  expect(completion).toEqual({ reads: 1, prepares: 2, writes: 5, scans: 1, digests: 1 });
+  expect(completion).toEqual({ reads: 3, prepares: 2, writes: 5, scans: 1, digests: 1 });
 });
 
 test('changing and copying an object', async () => {
   const { objects, open, callsOf } = await start();
   const ref = await open('box');
   const put = () => objects.put({ ...ref, body, conditions: { ifNoneMatch: ['*'] } });
-  expect(await callsOf(put)).toEqual({ reads: 1, prepares: 1, writes: 1 });
-  const update = () => objects.update(ref, (info) => info, { wasRead: true });
-  expect(await callsOf(update)).toEqual({ prepares: 1, writes: 1 });
+  expect(await callsOf(put)).toEqual({ reads: 2, prepares: 1, writes: 1 });
+  const update = () => objects.update(ref, (info) => info);
+  expect(await callsOf(update)).toEqual({ reads: 1, prepares: 1, writes: 1 });
   const source = await objects.get(ref);
   const copyTo = (name: string) => () => objects.copy({ source, target: { ...ref, name } });
-  expect(await callsOf(copyTo(ref.name))).toEqual({ prepares: 1, writes: 1 });
-  expect(await callsOf(copyTo('other'))).toEqual({ reads: 1, prepares: 2, writes: 3 });
+  expect(await callsOf(copyTo(ref.name))).toEqual({ reads: 1, prepares: 1, writes: 1 });
+  expect(await callsOf(copyTo('other'))).toEqual({ reads: 3, prepares: 2, writes: 3 });
 });
 
 test('adding and deleting versions', async () => {

@@ -3,7 +3,7 @@
 import { KeyedLocks, randomHex, soleThread, ThreadLocks } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import { onceSuccessful } from '#common/work/once-successful';
-import { ownerLagMs, ReferenceClock } from '#quorum';
+import { ReferenceClock } from '#quorum';
 import { createAccounts } from './accounts/accounts.ts';
 import { Census } from './accounts/census.ts';
 import { ChangedContainers } from './accounts/changed-containers.ts';
@@ -132,7 +132,6 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
   const cache = new ContainerCache(options.clock, fences, {
     lifeMs: settings.containerCacheMs,
     max: settings.containerCacheMax,
-    lagMs: threads === undefined ? 0 : ownerLagMs,
   });
   const secret = options.secret ?? options.random.bytes(32);
   const keys = new KeyStore({ ...options, secret });

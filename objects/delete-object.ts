@@ -66,13 +66,13 @@ async function deleteOnly(
   const background = isBackground(options) ? options : undefined;
   if (background && target.container.strictOnly !== true) await checkHandoffs(context, target);
   const request = { ...target, isConditional, background };
-  const { previous } = await replaceUnversioned(context, request, ref, (live) => {
+  const outcome = await replaceUnversioned(context, request, ref, (live) => {
     if (conditions !== undefined) checkDeletion(conditions, live?.info, false);
     if (onlyIf !== undefined && (live === undefined || !onlyIf(candidateOf(target, live.info))))
       throw ruleNoLongerApplies();
     return 'delete';
   });
-  const existed = discardReplaced(context, target, previous);
+  const existed = discardReplaced(context, target, outcome);
   return { existed, ...(versionId === undefined ? {} : { versionId }) };
 }
 

@@ -1,5 +1,5 @@
 /** Disposes of the object that a write replaced. */
-import type { RowRef, StoredRow } from '#quorum';
+import type { RowRef, WriteOutcome } from '#quorum';
 import { claimOf, referencesOf } from './blobs/blob-shares.ts';
 import type { ObjectContext } from './context.ts';
 import { isExpired } from './live-rows.ts';
@@ -7,18 +7,20 @@ import type { ObjectRef } from './object-service.ts';
 import { decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 
-/** Queues the replaced object's blobs for deletion. True if that object was live. */
+export type Replaced = Omit<WriteOutcome, 'version'>;
+
+/** Queues the replaced object's blobs for deletion. True if that object may have been live. */
 export function discardReplaced(
   context: ObjectContext,
   ref: ObjectRef,
-  previous: StoredRow | undefined,
+  { previous, isReplaced, isPreviousUnknown }: Replaced,
   next?: ObjectRow,
 ): boolean {
-  if (previous === undefined) return false;
+  if (previous === undefined) return isPreviousUnknown === true;
   const old = decodeObjectRow(previous);
   // A repeated completion, or a metadata update, refers to the same blobs.
   const isSame = next && next.blobs[0]?.id === old.blobs[0]?.id && claimOf(next) === claimOf(old);
-  if (!isSame) discardBlobs(context, ref, old);
+  if (isReplaced === true || !isSame) discardBlobs(context, ref, old);
   return !isExpired(context, old.info);
 }
 

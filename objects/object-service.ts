@@ -222,8 +222,6 @@ export interface ReadChoice extends VersionChoice {
 export interface UpdateOptions extends VersionChoice {
   /** Leaves `modifiedUs` unchanged. */
   readonly keepModified?: boolean;
-  /** The caller has just found the object, which saves a read. */
-  readonly wasRead?: boolean;
   /** System fields that the update sets even if they keep their value, for concurrent updates. */
   readonly sets?: readonly string[];
   /** The update only sets the object lock, which an asynchronous bucket's home decides. */

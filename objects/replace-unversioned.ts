@@ -4,6 +4,7 @@ import type { RowRef, RowValue, StoredRow, WriteOptions } from '#quorum';
 import { sameVersion, type Version } from '#wire';
 import { type CurrentContainer, containerChanged } from './containers/current-container.ts';
 import type { ObjectContext } from './context.ts';
+import type { Replaced } from './discard-replaced.ts';
 import { findLive } from './live-rows.ts';
 import type { ObjectRef } from './object-service.ts';
 import { regionsOf } from './regions/bucket-regions.ts';
@@ -18,8 +19,6 @@ export interface ReplaceUnversioned
     Pick<StampedSwap, 'background'> {
   /** The decision depends on the existing object. */
   readonly isConditional?: boolean;
-  /** The conditions held a moment ago, or there are none. */
-  readonly wasRead?: boolean;
 }
 
 /** `decide` receives the existing object if the write is conditional, and throws to refuse. */
@@ -28,8 +27,8 @@ export async function replaceUnversioned(
   request: ReplaceUnversioned,
   ref: RowRef,
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
-): Promise<{ readonly previous: StoredRow | undefined }> {
-  const { container, isPresent, allow, frees = false, wasRead = false } = request;
+): Promise<Replaced> {
+  const { container, isPresent, allow, frees = false } = request;
   if (regionsOf(container) !== undefined) return await replaceStamped(context, request, decide);
   const check = (version?: Version): void => {
     allow?.();
@@ -46,13 +45,17 @@ export async function replaceUnversioned(
   // A tombstone may hide the delete marker of a process that has already seen versioning enabled.
   const seen = isStarting(container) ? await context.tables.lookUp(ref) : undefined;
   if (seen?.deletedAs !== undefined) await request.renew();
-  const change = (present: StoredRow | undefined, deletedAs?: Version, ballot?: Version) => {
-    check(ballot ?? present?.version ?? deletedAs);
+  const change = (
+    present: StoredRow | undefined,
+    deletedAs: Version | undefined,
+    ballot: Version,
+  ) => {
+    check(ballot);
     if (present !== undefined && decodeRowVersion(present) !== undefined) throw containerChanged();
     if (seen !== undefined && present === undefined && !sameVersion(seen.deletedAs, deletedAs))
       throw containerChanged();
     const next = decide(findLive(context, present));
     return present === undefined && next === 'delete' ? 'keep' : next;
   };
-  return await context.tables.update(ref, change, { frees, wasRead });
+  return await context.tables.update(ref, change, { frees });
 }

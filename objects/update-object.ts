@@ -34,7 +34,7 @@ export async function updateObject(
   change: (present: ObjectInfo) => ObjectFields,
   options: UpdateOptions & { readonly blobs?: ChangedBlobs },
 ): Promise<ObjectInfo> {
-  const { versionId, keepModified, sets, blobs, frees = false, wasRead = false } = options;
+  const { versionId, keepModified, sets, blobs, frees = false } = options;
   checkName(ref.name);
   let info: ObjectInfo | undefined;
   let locked: ObjectInfo | undefined;
@@ -83,7 +83,7 @@ export async function updateObject(
     locked = undefined;
     return current;
   };
-  const choice = { versionId, frees, wasRead, override: overrideOf(options) };
+  const choice = { versionId, frees, override: overrideOf(options) };
   await withCachedKey(context, () => changeRow(context, ref, choice, decide), takeLocked);
   if (info === undefined) throw missing(ref);
   return info;
@@ -92,7 +92,6 @@ export async function updateObject(
 interface RowChoice extends Pick<VersionChange, 'override'> {
   readonly versionId: string | undefined;
   readonly frees: boolean;
-  readonly wasRead?: boolean;
 }
 
 /** Changes an object or a version by compare-and-set. `decide` may run again. */
@@ -102,7 +101,7 @@ export function changeRow(
   choice: RowChoice,
   decide: (old: ObjectRow, container: ObjectRef['container'], isCurrent?: boolean) => ObjectRow,
 ): Promise<void> {
-  const { versionId, frees, wasRead = false } = choice;
+  const { versionId, frees } = choice;
   const write = async ({ container, isPresent }: CurrentContainer) => {
     if (versioningOf(container) !== 'off')
       return await changeVersion(context, { container, name: ref.name, ...choice }, (old, isTop) =>
@@ -116,8 +115,7 @@ export function changeRow(
       const next = decide(liveRow(context, ref, present), container);
       return objectValue(next, present?.body ?? Buffer.alloc(0));
     };
-    const options = { body: true, frees, wasRead };
-    await context.tables.update(objectRef(container, ref.name), decideRow, options);
+    await context.tables.update(objectRef(container, ref.name), decideRow, { frees });
   };
   const target = {
     container: ref.container,

@@ -110,10 +110,10 @@ async function writeOnly(
   // its clock shows.
   const isConditional =
     request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
-  const write = isConditional ? { ...request, isConditional, wasRead: true } : request;
-  const { previous } = await replaceUnversioned(context, write, ref, (live) => {
+  const write = isConditional ? { ...request, isConditional } : request;
+  const outcome = await replaceUnversioned(context, write, ref, (live) => {
     if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
     return value;
   });
-  return { info: row.info, replaced: discardReplaced(context, request, previous, row) };
+  return { info: row.info, replaced: discardReplaced(context, request, outcome, row) };
 }

@@ -1,8 +1,8 @@
 /** Assembles the cluster client: tables and blobs over the devices of a ring. */
 
-import type { Clock, Logger, Metrics, Random } from '#common';
+import type { Clock, Logger, Metrics, Random, ThreadCalls } from '#common';
 import type { SlowCalls } from '#common/work/slow-calls';
-import type { DeviceService, Row, Version } from '#wire';
+import type { DeviceService, Row, RowOwnerService, Version } from '#wire';
 import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
 import type { Blobs } from './blobs.ts';
 import { Core } from './core.ts';
@@ -40,6 +40,8 @@ export interface ClusterParts {
   readonly coordinator: number;
   /** The device slice of new blobs; 0 by default. */
   readonly blobSlice?: () => number;
+  /** With several workers, each of which has a client. */
+  readonly threads?: ThreadCalls | undefined;
   /** Keeps the load of this process from counting against its devices. */
   readonly pingWorkers?: PingWorkers | undefined;
   readonly slowCalls?: SlowCalls | undefined;
@@ -65,6 +67,8 @@ export interface ClusterHealth {
 
 export interface Cluster {
   readonly tables: Tables;
+  /** For the device server: runs the writes that other machines hand to this one. */
+  readonly rowOwner: RowOwnerService;
   readonly blobs: Blobs;
   readonly openFeed: OpenFeed;
   health(): ClusterHealth;
@@ -102,7 +106,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     metrics: parts.metrics,
   });
   core.former.follow(parts.ring);
-  const tables = new ReplicatedTables(core);
+  const tables = new ReplicatedTables(core, parts.threads);
   const blobs = new ReplicatedBlobs(core);
   const places = new FragmentLocator(
     core,
@@ -110,6 +114,7 @@ export function createCluster(parts: ClusterParts): Cluster {
   );
   return {
     tables,
+    rowOwner: tables.owner,
     blobs: new PolicyBlobs(
       blobs,
       new ErasureBlobs({ core, places, repair: blobs.repair, replicated: blobs }),

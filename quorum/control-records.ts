@@ -52,7 +52,7 @@ export class ControlRecords<S extends TSchema> {
       const value = change(row === undefined ? undefined : this.decode(row));
       return value === undefined ? 'keep' : encode(value);
     };
-    await this.tables.update(this.refOf(id), next, { body: true, frees: true });
+    await this.tables.update(this.refOf(id), next, { frees: true });
   }
 
   /** Leaves no tombstone if the record does not exist. */

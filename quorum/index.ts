@@ -37,5 +37,4 @@ export { ReferenceClock } from './rows/held-references.ts';
 export { epochInForceOf, InterruptedWrite, isRowFenced } from './rows/row-fences.ts';
 export * from './settings.ts';
 export * from './tables.ts';
-export { ownedTables, ownerLagMs } from './threads/owned-tables.ts';
 export { waitingDevice } from './waiting-device.ts';

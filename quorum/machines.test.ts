@@ -253,10 +253,8 @@ describe('a straggler', () => {
     await world.run(world.cluster(60_000_000).tables.put(refOf(0), value));
     set(2, { hanging: true });
     contact(2, true);
-    // The straggler may have accepted it, so its outcome is unknown.
-    const conflicting = () =>
-      expect(tables.put(refOf(0), value)).rejects.toMatchObject({ code: 'no-quorum' });
-    expect(await timed(conflicting)).toBeLessThan(1100);
+    // The straggler may have accepted the first attempt, which the others then refute.
+    expect(await timed(() => tables.put(refOf(0), value))).toBeLessThan(1100);
     expect(await timed(() => tables.put(refOf(0), value))).toBeLessThan(200);
     expect(await timed(() => blobs.stat('ab'.repeat(16)))).toBeLessThan(200);
     const released = Promise.withResolvers<ChunkRelease>();

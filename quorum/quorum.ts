@@ -102,9 +102,11 @@ export class Quorum<T> {
 
   get isFull(): boolean {
     if (this.answers.length + this.refusals > 0 || this.failures.length === 0) return false;
-    return this.failures.every(
-      ({ error }) => error instanceof Failure && error.code === 'device-full',
-    );
+    return this.failures.every(isOfFullDevice);
+  }
+
+  get lacksSpace(): boolean {
+    return this.failures.some(isOfFullDevice);
   }
 
   verdict(): Verdict {
@@ -120,6 +122,9 @@ export class Quorum<T> {
     return yes === 0 && this.uncertain === 0 ? 'refused' : 'indeterminate';
   }
 }
+
+const isOfFullDevice = ({ error }: ReplicaFailure): boolean =>
+  error instanceof Failure && error.code === 'device-full';
 
 const neverSent = new Set(['device-aside', 'device-unknown', 'node-unreachable']);
 

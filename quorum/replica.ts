@@ -17,7 +17,7 @@
 import { type Clock, Failure, isFailure } from '#common';
 import { countClientCall } from '#common/work/client-calls';
 import { type SlowCalls, slowCallMsMin } from '#common/work/slow-calls';
-import { type DeviceService, isHardDisk, spinUpMs } from '#wire';
+import { type DeviceService, isHardDisk, type RowOwnerService, spinUpMs } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import { LocalTimeout, type PingWorkers } from './threads/local-timeout.ts';
@@ -127,6 +127,15 @@ export class Replica {
 
   get isSilent(): boolean {
     return this.parts.service.contact?.isResponsive === false;
+  }
+
+  /** When its node last fell silent, or answered again. */
+  get contactSinceUs(): number {
+    return this.parts.service.contact?.sinceUs ?? 0;
+  }
+
+  get rowOwner(): RowOwnerService | undefined {
+    return this.parts.service.rowOwner;
   }
 
   /** Unlike a suspension, this stays true between probes. */

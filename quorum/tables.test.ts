@@ -259,7 +259,7 @@ describe('update', () => {
       throw refused;
     });
     expect(await thrownBy(thrown)).toBe(refused);
-    const grown = await tables.update(ref('a'), (row) => value(`${bodyOf(row)}+`), { body: true });
+    const grown = await tables.update(ref('a'), (row) => value(`${bodyOf(row)}+`));
     expect(bodyOf(grown.previous)).toBe('first');
     expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('first+');
     const gone = await tables.update(ref('a'), () => 'delete');
@@ -268,30 +268,25 @@ describe('update', () => {
     expect(nothing).toMatchObject({ changed: false, version: undefined, previous: undefined });
   });
 
-  it('does not report success if an earlier decision than the last took effect', async () => {
+  it('applies its last decision, although one device has accepted an earlier one', async () => {
     const world = new TestReplicas();
     const { tables } = world.cluster();
     const reach = (...devices: number[]) => {
       for (const [at, { faults }] of world.devices.entries()) faults.down = !devices.includes(at);
     };
-    let decisions = 0;
-    const change = () => {
-      decisions += 1;
-      // The first decision follows the read. The second reaches one device, which the third does
-      // not see. The third reaches none.
-      if (decisions === 2) {
-        reach(0);
-        world.clock.after(0, () => reach(1, 2));
-      } else if (decisions === 3) {
-        reach();
-        world.clock.after(0, () => reach(0, 1));
-      }
-      return value(`decision ${decisions}`);
+    const { service } = world.device(0);
+    const accept = service.acceptRow.bind(service);
+    // The first decision reaches only device 0, which then stays away.
+    service.acceptRow = async (write) => {
+      service.acceptRow = accept;
+      reach(0);
+      return await accept(write).finally(() => reach(1, 2));
     };
-    const thrown = await thrownBy(world.run(tables.update(ref('a'), change)));
-    expect(decisions).toBe(3);
+    let decisions = 0;
+    await world.run(tables.update(ref('a'), () => value(`decision ${++decisions}`)));
+    reach(0, 1);
+    expect(decisions).toBe(2);
     expect(bodyOf(await world.run(tables.get(ref('a'), { body: true })))).toBe('decision 2');
-    expect(thrown).toMatchObject({ code: 'update-contended' });
   });
 
   it('loses no increment under concurrent updates from several processes', async () => {
@@ -303,7 +298,7 @@ describe('update', () => {
       const { tables } = clusters[index % 3] ?? world.cluster();
       const change = (row: StoredRow | undefined) => value(String(Number(bodyOf(row) ?? '0') + 1));
       for (let step = 0; step < 5; step++) {
-        const error = await thrownBy(tables.update(ref('n'), change, { body: true }));
+        const error = await thrownBy(tables.update(ref('n'), change));
         if (error === undefined) counted += 1;
         else expect(error).toMatchObject({ code: 'update-contended' });
       }

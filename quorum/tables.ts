@@ -1,5 +1,6 @@
 /** The interface for replicated rows, on which objects and volumes are built. */
 import type { Fence, Version } from '#wire';
+import type { Placement } from './placement.ts';
 
 export interface RowRef {
   readonly table: string;
@@ -64,22 +65,19 @@ export interface RowLookup {
   readonly deletedAs: Version | undefined;
 }
 
-/** An accept with an unknown outcome, which may still become visible. */
+/** An attempt of a write whose outcome is not known yet. It may still become visible. */
 export interface OpenAttempt {
-  readonly ballot: Version;
-  readonly previous: StoredRow | undefined;
-  /** Which call of the change produced the value. Absent for an unconditional write. */
-  readonly decision?: number;
-  /** A rewrite of an older row, which supersedes the other attempts and changes no value. */
-  readonly isRewrite?: true;
-}
-
-/** The state that a write keeps between attempts, so that it takes effect at most once. */
-export interface WriteAttempts {
-  readonly open: OpenAttempt[];
-  decisions: number;
-  /** Devices that accepted a fenced write. They come last, so a majority of others discards it. */
-  readonly unfenced?: readonly number[];
+  readonly version: Version;
+  readonly deletes: boolean;
+  /** The row that the attempt replaces, which only a conditional attempt knows. */
+  readonly previous: StoredRow | undefined | 'unknown';
+  /** The placement and the monotonic time at the attempt's start. */
+  readonly placement: Placement;
+  readonly startedMs: number;
+  /** As in `AttemptOutcome`. These devices are asked last, so that the others discard it. */
+  readonly acceptedBy: readonly number[] | undefined;
+  /** Set once the outcome is known. */
+  isClosed: boolean;
 }
 
 export interface RaisedFence {
@@ -93,7 +91,7 @@ export interface RaisedFence {
  */
 export interface WriteOptions {
   /** Continues an `InterruptedWrite`, also in the row's new shard. */
-  readonly resume?: WriteAttempts | undefined;
+  readonly resume?: OpenAttempt | undefined;
   /** Called whenever the write takes a version. An exception ends the write without a change. */
   readonly allow?: (version?: Version) => void;
   /** Part of a deletion or trim, so it may use a full device's reserve. Implied for tombstones. */
@@ -110,12 +108,11 @@ export interface GetOptions {
 }
 
 export interface UpdateOptions extends Pick<WriteOptions, 'resume'> {
-  readonly body?: boolean;
   readonly frees?: boolean;
-  /** Skips the initial read, for a caller that has just read the row and expects to change it. */
-  readonly wasRead?: boolean;
-  /** Called whenever the update takes a version, before the change runs. */
-  readonly onVersion?: () => void;
+  /** The row with its body, as the caller has just read it. The first attempt needs no read. */
+  readonly seen?: RowLookup;
+  /** The caller has lost against another writer of the row, and will try again after a loss. */
+  readonly hasLost?: boolean;
 }
 
 export interface PutAtOptions extends Pick<WriteOptions, 'allow' | 'frees'> {
@@ -125,22 +122,26 @@ export interface PutAtOptions extends Pick<WriteOptions, 'allow' | 'frees'> {
 
 export interface WriteOutcome {
   readonly version: Version;
-  /** The newest live row that the write replaced on a replica that replied, without its body. */
+  /** The live row that the write has made obsolete, so that its blobs may be freed. */
   readonly previous: StoredRow | undefined;
+  /** A concurrent write replaced this one before it was stored. `previous` is then its own row. */
+  readonly isReplaced?: true;
+  /** The reply was lost, or the replicas differed. A live row may have been replaced. */
+  readonly isPreviousUnknown?: true;
 }
 
 /**
- * Computes a row's next value. It may be called again with a newer row, and a successful update has
- * applied the last result. An exception ends the update without a change.
+ * Computes a row's next value from the row and its body. It may be called again with a newer row,
+ * and a successful update has applied the last result. An exception ends the update without a
+ * change.
  *
  * `deletedAs` is the version of the row's tombstone, if any: `delete` keeps that tombstone, and
- * `delete-again` writes a new one. `ballot` is the version that the result would get, and is absent
- * in the initial read.
+ * `delete-again` writes a new one. `ballot` is the version that the result would get.
  */
 export type RowChange = (
   present: StoredRow | undefined,
-  deletedAs?: Version,
-  ballot?: Version,
+  deletedAs: Version | undefined,
+  ballot: Version,
 ) => RowValue | 'delete' | 'delete-again' | 'keep';
 
 export interface UpdateOutcome {
@@ -215,8 +216,8 @@ export interface PartitionTotals {
 /**
  * Failures, besides what a `RowChange` throws:
  *
- * - `unreachable` no-quorum, with each replica's error.
- * - `conflict` update-contended: a compare-and-set lost too often, or its outcome is unknown.
+ * - `unreachable` no-quorum, with each replica's error. A write may or may not take effect.
+ * - `conflict` update-contended: a compare-and-set lost too often, and has changed nothing.
  * - `invalid` row-too-large.
  * - `busy` device-full: an `update` has changed nothing, but a `put` may have reached a device with
  *   space.
@@ -236,7 +237,7 @@ export interface Tables {
    * `update`.
    */
   putAt(ref: RowRef, value: RowValue | undefined, options: PutAtOptions): Promise<boolean>;
-  /** Linearizable compare-and-set over the primaries (always `strict`). */
+  /** Reads the row, and writes the result of `change` if the row still has that version. */
   update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome>;
   list(request: ListRequest): Promise<ListPage>;
   /** Totals of one partition key. They are exact, except for a large key under write load. */
@@ -252,14 +253,20 @@ export interface Tables {
   carry(request: MoveRowsRequest): Promise<MovedRowsPage>;
 }
 
+/** Another process cannot know the version that its result will get. */
+export type RemoteChange = (
+  present: StoredRow | undefined,
+  deletedAs: Version | undefined,
+) => ReturnType<RowChange>;
+
 /** The subset of `Tables` that the control plane can call from another process. */
 export interface Rows extends Pick<Tables, 'get'> {
   put(ref: RowRef, value: RowValue, options?: Omit<WriteOptions, 'allow'>): Promise<WriteOutcome>;
   delete(ref: RowRef, options?: Omit<WriteOptions, 'allow'>): Promise<WriteOutcome>;
   update(
     ref: RowRef,
-    change: RowChange,
-    options?: Pick<UpdateOptions, 'body' | 'frees'>,
+    change: RemoteChange,
+    options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<UpdateOutcome>;
   list(request: Omit<ListRequest, 'skip'>): Promise<ListPage>;
 }

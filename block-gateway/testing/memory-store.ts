@@ -13,6 +13,7 @@ import type {
   StoredRow,
   Tables,
 } from '#quorum';
+import { noVersion } from '#wire';
 import { findWrongDeletion, journalRecordId, journalRecords } from './deletion-check.ts';
 
 export type StoreHook = (operation: string) => Promise<void>;
@@ -50,7 +51,7 @@ export class MemoryStore {
     update: (ref, change) =>
       this.around('update', () => {
         const previous = this.rows.get(keyOf(ref))?.row;
-        const next = change(previous);
+        const next = change(previous, undefined, noVersion);
         if (next === 'keep') return { version: previous?.version, changed: false, previous };
         const { version } = typeof next === 'string' ? this.remove(ref) : this.set(ref, next);
         return { version, changed: true, previous };

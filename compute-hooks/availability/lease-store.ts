@@ -51,7 +51,7 @@ export function leaseStore(tables: Pick<Tables, 'get' | 'list' | 'update' | 'del
         return written ? { meta: encodeLease(written), bytes: 0, body: Buffer.alloc(0) } : 'keep';
       };
       // Uses the reserve of a full device, because full disks must not pause every guest.
-      await tables.update({ ...location, sort }, decide, { frees: true, wasRead: true });
+      await tables.update({ ...location, sort }, decide, { frees: true });
       return written;
     },
     delete: async (sort) => void (await tables.delete({ ...location, sort })),

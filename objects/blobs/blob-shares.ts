@@ -147,7 +147,7 @@ export class BlobShares {
         return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
       },
       // Every change writes, so a read before the ballot would save nothing.
-      { frees, wasRead: true },
+      { frees },
     );
   }
 }

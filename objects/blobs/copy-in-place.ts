@@ -48,12 +48,7 @@ export async function copyInPlace(
     return { ...old, info };
   };
   try {
-    await changeRow(
-      context,
-      request,
-      { versionId: undefined, frees: false, wasRead: true },
-      decide,
-    );
+    await changeRow(context, request, { versionId: undefined, frees: false }, decide);
   } catch (error) {
     if (error instanceof SourceChanged || isFailure(error, 'missing')) return undefined;
     throw error;

@@ -103,7 +103,7 @@ export function originOf(context: ObjectContext, ref: ObjectRef, row: ObjectRow)
     openedMs: context.clock.monotonicMs(),
     confirm: async (frees) => {
       if (soleInOf(blobs) === context.lossEpoch() && !(await mayBeHandedOff(context, ref, row)))
-        await changeRow(context, ref, { versionId, frees, wasRead: true }, lent);
+        await changeRow(context, ref, { versionId, frees }, lent);
       else lent(await findRow(context, ref, versionId));
     },
   };

@@ -304,7 +304,12 @@ test('a replaced row gives up its blobs unless the new one has them under the sa
   const replace = async (old: ObjectRow, next?: ObjectRow) => {
     await putObjectRow(context.tables, ref, old);
     queued.mockClear();
-    const wasLive = discardReplaced(context, at('k'), await context.tables.get(ref), next);
+    const wasLive = discardReplaced(
+      context,
+      at('k'),
+      { previous: await context.tables.get(ref) },
+      next,
+    );
     return [wasLive, queued.mock.calls[0]?.[2]?.own];
   };
   const old = objectRowOf([1]);

@@ -86,7 +86,7 @@ export function createNames(context: ObjectContext, findContainer: FindContainer
         const isItsOwn = new JsonRow('b', present.meta).values.id === id;
         return isItsOwn || claimedUs(present) < sinceUs - claimLifeUs ? 'delete' : 'keep';
       };
-      await retryUnknownOutcome(() => tables.update(nameRef(name), release, { wasRead: true }));
+      await retryUnknownOutcome(() => tables.update(nameRef(name), release));
     },
   };
 }

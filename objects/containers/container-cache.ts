@@ -49,8 +49,6 @@ export class ContainerCache {
   private readonly fences: ContainerFences;
   private readonly lifeMs: number;
   private readonly max: number;
-  /** Added to the age of every cached row. */
-  private readonly lagMs: number;
   private readonly entries = new Map<string, CacheEntry>();
   private readonly writers = new Map<string, Writers>();
   /** Recently deleted containers, for uploads that began before the deletion. */
@@ -63,13 +61,12 @@ export class ContainerCache {
   constructor(
     clock: Clock,
     fences: ContainerFences,
-    options: { readonly lifeMs: number; readonly max: number; readonly lagMs?: number },
+    options: { readonly lifeMs: number; readonly max: number },
   ) {
     this.clock = clock;
     this.fences = fences;
     this.lifeMs = options.lifeMs;
     this.max = options.max;
-    this.lagMs = options.lagMs ?? 0;
   }
 
   find(account: string, name: string): Container | undefined {
@@ -95,7 +92,7 @@ export class ContainerCache {
   /** Called before a container's row is read. */
   beginRead(): CacheReadStart {
     return {
-      atMs: this.clock.monotonicMs() - this.lagMs,
+      atMs: this.clock.monotonicMs(),
       change: this.change,
       fenceTick: this.fences.tick,
     };

@@ -119,7 +119,7 @@ async function createContainer(
     }
     return claim?.container?.account === account
       ? claim.container
-      : await insertContainer(context, request, { id, wasRead: claim?.isNew === true });
+      : await insertContainer(context, request, id);
   });
   const created = ours.has(container.id);
   if (!created && request.exclusive === true)
@@ -135,7 +135,7 @@ async function createContainer(
 async function insertContainer(
   context: ObjectContext,
   request: CreateContainer,
-  { id, wasRead }: { readonly id: string; readonly wasRead: boolean },
+  id: string,
 ): Promise<Container> {
   const nowUs = context.clock.latestUs();
   const fresh: Container = {
@@ -157,6 +157,6 @@ async function insertContainer(
     container = decodeContainer(request.account, present);
     return 'keep';
   };
-  await context.tables.update(containerRef(request.account, request.name), insert, { wasRead });
+  await context.tables.update(containerRef(request.account, request.name), insert);
   return container;
 }

@@ -172,7 +172,7 @@ export async function setDeletionMark(
       if (container.id !== expected.id) throw containerDeletedError(expected);
       return isDeleting(row) === deleting ? 'keep' : encodeContainer(container, deleting);
     },
-    { frees: true, wasRead: deleting },
+    { frees: true },
   );
   return { container, version };
 }

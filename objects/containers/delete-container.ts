@@ -116,6 +116,6 @@ async function removeRow(
     isDeleted = mayGo(present.version);
     return isDeleted ? 'delete' : 'keep';
   };
-  await context.tables.update(containerRef(account, name), remove, { wasRead: true });
+  await context.tables.update(containerRef(account, name), remove);
   return isDeleted;
 }

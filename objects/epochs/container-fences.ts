@@ -95,9 +95,7 @@ export class ContainerFences {
       return encodeCounter(epoch);
     };
     const counter = counterRef(this.of(id));
-    await retryUnknownOutcome(() =>
-      tables.update(counter, increment, { frees: true, wasRead: true }),
-    );
+    await retryUnknownOutcome(() => tables.update(counter, increment, { frees: true }));
     this.learn(id, epoch);
     await announce?.(epoch);
     // A move that begins after this read raises a higher fence on its new shards.

@@ -43,7 +43,7 @@ export async function recordImportDeletion(
     objectRef(container, name),
     (head) =>
       head ? { meta: head.meta, bytes: head.bytes, body: head.body ?? noBody } : 'delete-again',
-    { body: true, frees: true },
+    { frees: true },
   );
 }
 

@@ -68,16 +68,12 @@ async function swapObject(
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const { head, stamp } = await NameVersions.read(context, { container, name }, false);
     if (!(await maySwap(active, swap, head))) return false;
-    const { changed, previous } = await context.tables.update(
-      row,
-      (present, deletedAs, ballot) => {
-        if (!isPresent(ballot)) throw containerChanged();
-        return sameVersion(present?.version ?? deletedAs, stamp) ? (value ?? 'delete') : 'keep';
-      },
-      { wasRead: true },
-    );
+    const { changed, previous } = await context.tables.update(row, (present, deletedAs, ballot) => {
+      if (!isPresent(ballot)) throw containerChanged();
+      return sameVersion(present?.version ?? deletedAs, stamp) ? (value ?? 'delete') : 'keep';
+    });
     if (!changed) continue;
-    discardReplaced(context, { container, name }, previous);
+    discardReplaced(context, { container, name }, { previous });
     return true;
   }
   throw tooManyChanges({ ref: { container, name } });

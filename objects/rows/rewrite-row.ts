@@ -11,7 +11,7 @@ export async function rewriteRow(tables: Tables, ref: RowRef): Promise<StoredRow
       stored = present;
       return present === undefined ? 'delete-again' : sameValue(present);
     },
-    { body: true, frees: true, wasRead: true },
+    { frees: true },
   );
   return stored;
 }

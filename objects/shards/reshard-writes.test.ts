@@ -2,7 +2,6 @@
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import { defaultsOf, memoryThreads, silentLogger } from '#common';
-import { ownedTables } from '#quorum';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
@@ -23,9 +22,8 @@ function serviceOf(world: TestReplicas, more: Partial<ObjectServiceOptions> = {}
 const layouts = {
   worker: (world: TestReplicas) => {
     const shared = sharedByWorkers('a1', 16);
-    const options = { updatesWaitingMax: 99, clock: world.clock };
     return memoryThreads(2).map((threads) => {
-      const tables = ownedTables(world.cluster().tables, threads, options);
+      const { tables } = world.cluster(0, { threads });
       return serviceOf(world, { tables, workers: { ...shared, threads } });
     });
   },

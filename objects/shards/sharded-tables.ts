@@ -18,6 +18,7 @@ import {
   type ListRequest,
   type MovedRowsPage,
   type MoveRowsRequest,
+  type OpenAttempt,
   type PartitionTotals,
   type PutAtOptions,
   type RowChange,
@@ -28,7 +29,6 @@ import {
   type Tables,
   type UpdateOptions,
   type UpdateOutcome,
-  type WriteAttempts,
   type WriteOptions,
   type WriteOutcome,
 } from '#quorum';
@@ -44,7 +44,7 @@ export interface ShardedTablesOptions {
   readonly onRequest?: (id: string, map: ShardMap) => void;
 }
 
-type Attempt<T> = (known: CachedShardMap, resume: WriteAttempts | undefined) => Promise<T>;
+type Attempt<T> = (known: CachedShardMap, resume: OpenAttempt | undefined) => Promise<T>;
 
 const triesMax = 20;
 
@@ -163,7 +163,7 @@ export class ShardedTables implements Tables {
   private async within<T>(id: string, isRepeatable: boolean, run: Attempt<T>): Promise<T> {
     let known = this.maps.find(id) ?? (await this.maps.readCurrent(id));
     this.options.onRequest?.(id, known.map);
-    let resume: WriteAttempts | undefined;
+    let resume: OpenAttempt | undefined;
     for (let tries = 1; tries <= triesMax; tries++) {
       const { map } = known;
       try {
@@ -174,7 +174,7 @@ export class ShardedTables implements Tables {
         if (!isRepeatable) throw outlived();
       } catch (error) {
         if (isRowFenced(error)) {
-          if (error instanceof InterruptedWrite) resume = error.attempts;
+          if (error instanceof InterruptedWrite) resume = error.attempt;
           await this.maps.fences.catchUp(id, known.fence, epochInForceOf(error));
           known = this.maps.find(id) ?? (await this.maps.readAgain(id));
           continue;

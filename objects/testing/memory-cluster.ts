@@ -196,11 +196,10 @@ function createTables(
       options?.allow?.(version);
       return { version: remove(ref, version), previous };
     },
-    update: async (request, change, readOptions) => {
+    update: async (request, change) => {
       fault('update', describe(request));
       const ref = arrived(request);
-      const { row: present, deletedAs } = find(ref, readOptions);
-      readOptions?.onVersion?.();
+      const { row: present, deletedAs } = find(ref, { body: true });
       const ballot = nextVersion(ref);
       const next = change(present, deletedAs, ballot);
       const previous = withoutBody(present);

@@ -48,7 +48,6 @@ import type { CompleteUpload, Upload, UploadRef } from './upload-service.ts';
 const clockSkewUsMax = 3_600_000_000;
 /** The part rows have one partition key, so a batch shares one sync on each device. */
 const partsAtOnce = 128;
-const wasRead = { wasRead: true };
 
 /** An upload's ID begins with its start time. A malformed ID is newer than any version. */
 function startTimeUs(uploadId: string): number {
@@ -181,7 +180,7 @@ async function claim(context: ObjectContext, ref: UploadRef, mine: Completer): P
     before = checkClaimable(context, ref, present && decodeUpload(present));
     return encodeUpload({ ...before, state: 'completing', claim: mine });
   };
-  await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), take, wasRead);
+  await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), take);
   assert(before !== undefined, 'an update has run its change');
   return before;
 }
@@ -240,7 +239,7 @@ async function end(
   const at = uploadRef(ref.container, ref.name, ref.uploadId);
   const remove: RowChange = (present) =>
     present !== undefined && sameClaim(decodeUpload(present).claim, claim) ? 'delete' : 'keep';
-  return (await context.tables.update(at, remove, wasRead)).changed;
+  return (await context.tables.update(at, remove)).changed;
 }
 
 /** Deletes the part rows and the `unused` blobs. Failures are left to garbage collection. */

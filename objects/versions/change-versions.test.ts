@@ -152,7 +152,8 @@ test('a new version needs the present state of its container', async () => {
   const stale = { ...under, isPresent: () => false };
   await expect(commit({ top: last, under: stale })).rejects.toThrow(changed);
   expect(under.renew).toHaveBeenCalledTimes(2);
-  const earlier = { ...under, container: { ...under.container, epoch: -1 } };
+  // The container is outdated only for the version that the head would get.
+  const earlier = { ...under, isPresent: (version?: unknown) => version === undefined };
   await expect(commit({ top: last, under: earlier })).rejects.toThrow(changed);
 });
 

@@ -19,7 +19,6 @@ import { sameVersion } from '#wire';
 import { type CurrentContainer, containerChanged } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { discardBlobs } from '../discard-replaced.ts';
-import { isOutdatedBy } from '../epochs/row-epoch.ts';
 import { isRefusal } from '../failures.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
@@ -102,6 +101,7 @@ export async function changeVersions<T>(
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const versions = await NameVersions.read(context, ref, true);
       versions.scans = scans;
+      versions.hasLost = attempt > 0;
       // A write from before versioning must not replace the head once its entry is in the table.
       if (versions.head?.version.legacy === true && !(await holds(versions))) continue;
       if (versions.head?.pending?.insertedBody !== undefined) await writePending(versions);
@@ -253,21 +253,17 @@ function swapHead(
   next: RowValue | 'delete',
   { frees = false, under }: Pick<VersionChange, 'frees' | 'under'>,
 ): Promise<UpdateOutcome> {
-  const { context, ref, stamp } = versions;
-  let isPresent = true;
-  const onVersion = () => {
-    isPresent = under?.isPresent() ?? true;
-  };
+  const { context, ref, stamp, lookup: seen, hasLost } = versions;
   return context.tables.update(
     objectRef(ref.container, ref.name),
     (present, deletedAs, ballot) => {
       if (!sameVersion(present?.version ?? deletedAs, stamp)) return 'keep';
       checkRecent(versions);
       under?.allow?.();
-      if (!isPresent || (under && isOutdatedBy(under.container, ballot))) throw containerChanged();
+      if (under?.isPresent(ballot) === false) throw containerChanged();
       return next;
     },
-    { frees, wasRead: true, onVersion },
+    { frees, seen, hasLost },
   );
 }
 

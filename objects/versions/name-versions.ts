@@ -23,12 +23,15 @@ import { applyPendingChange, nullOrderOf, toVersionRow, type VersionRow } from '
 export class NameVersions {
   readonly context: ObjectContext;
   readonly ref: ObjectRef;
+  readonly lookup: RowLookup;
   readonly head: VersionRow | undefined;
   /** The row version of the head or of its tombstone. It rises with each change of the name. */
   readonly stamp: Version | undefined;
   readonly readMs: number;
   /** The table was read, which may show later changes than the head does. */
   hasReadTable = false;
+  /** The change for which the head was read has lost against another one before. */
+  hasLost = false;
   /** Set where many names are likely to scan at once. */
   scans: SharedScans | undefined;
   private newestRow: Promise<VersionRow | undefined> | undefined;
@@ -36,6 +39,7 @@ export class NameVersions {
   constructor(context: ObjectContext, ref: ObjectRef, lookup: RowLookup, readMs: number) {
     this.context = context;
     this.ref = ref;
+    this.lookup = lookup;
     this.head = lookup.row && toVersionRow(lookup.row);
     this.stamp = lookup.row?.version ?? lookup.deletedAs;
     this.readMs = readMs;

@@ -101,7 +101,7 @@ describe('round trips', () => {
       'PUT over a version': 4,
       GET: 1,
       'DELETE of a noncurrent version': 5,
-      'PUT over a version that is older than forgotten tombstones': 6,
+      'PUT over a version that is older than forgotten tombstones': 7,
       'delete marker': 7,
     });
   });

@@ -81,7 +81,7 @@ async function store(
       observed = present?.version ?? deletedAs;
       return sameVersion(observed, expected) ? (value ?? 'delete-again') : 'keep';
     };
-    const { changed } = await context.tables.update(row, change, { frees, wasRead: true });
+    const { changed } = await context.tables.update(row, change, { frees });
     // A head is replaced only after all that it decided is in the table.
     if (changed || !(await versions.isUnchanged())) return;
     expected = observed;

@@ -49,13 +49,12 @@ test('a lent body is not reused after a call with an unknown outcome', async () 
   expect(loan.isBack).toBe(false);
 });
 
-test('an update gives its stragglers a copy of the body', async () => {
+test('the body of an update stays intact for its stragglers too', async () => {
   const world = new TestReplicas();
   world.device(2).faults.delayMsMax = 500;
   const { loan, value } = lentValue();
   await world.run(world.cluster().tables.update(ref, () => value));
   giveBack(value.body);
-  expect(loan.isBack).toBe(true);
   await world.clock.advance(2_000);
-  expect(await storedOn(world, 2)).toEqual(content);
+  expect([await storedOn(world, 2), loan.isBack]).toEqual([content, true]);
 });

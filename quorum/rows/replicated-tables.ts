@@ -1,17 +1,17 @@
 /** Implements `Tables` with quorums of replicas. */
-import { Failure, KeyedLocks } from '#common';
+import { Failure, KeyedLocks, type ThreadCalls } from '#common';
 import {
   epochOf,
   type Fence,
   type Row,
-  type RowKey,
+  type RowOwnerService,
   type ScanRequest,
   scanRowsMax,
   type Version,
 } from '#wire';
 import type { Core } from '../core.ts';
+import { RowOwner } from '../owners/row-owner.ts';
 import { moveRows } from '../spread/move-rows.ts';
-import { isMoved, rowMoved } from '../spread/moved-mark.ts';
 import { type MovingRowKeys, RowMover } from '../spread/row-mover.ts';
 import { scanShards } from '../spread/scan-shards.ts';
 import type {
@@ -35,6 +35,7 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
+import { inSliceWorkers, type LocalRows } from '../threads/slice-workers.ts';
 import { Disputes } from './disputes.ts';
 import { checkPartition, readUnlessHandedOff } from './handed-off-rows.ts';
 import { listRows } from './listing.ts';
@@ -42,16 +43,18 @@ import { QuorumScan } from './quorum-scan.ts';
 import { raiseRowFence } from './row-fences.ts';
 import { keyOf, liveRow, nameOf } from './row-key.ts';
 import { RowReader } from './row-reader.ts';
-import { decide, RowRegister } from './row-register.ts';
+import { RowRegister } from './row-register.ts';
 import { RowRepair } from './row-repair.ts';
 import { RowWriter } from './row-writer.ts';
 import { Totals } from './totals.ts';
 
 export class ReplicatedTables implements Tables {
   readonly repair: RowRepair;
+  /** Runs the attempts that other machines hand to this process. */
+  readonly owner: RowOwnerService;
+  private readonly rows: LocalRows;
   private readonly core: Core;
   private readonly register: RowRegister;
-  private readonly reader: RowReader;
   private readonly writer: RowWriter;
   private readonly scan: QuorumScan;
   private readonly disputes: Disputes;
@@ -59,25 +62,25 @@ export class ReplicatedTables implements Tables {
   private readonly locks: KeyedLocks;
   private readonly mover: RowMover;
 
-  constructor(core: Core) {
+  constructor(core: Core, threads?: ThreadCalls) {
     this.core = core;
-    this.repair = new RowRepair(core);
-    this.register = new RowRegister(core);
-    this.reader = new RowReader(core, this.register, this.repair);
-    this.writer = new RowWriter(core, this.register);
-    this.scan = new QuorumScan(core, this.reader, this.repair);
+    const repair = new RowRepair(core);
+    const register = new RowRegister(core);
+    const reader = new RowReader(core, register, repair);
+    const owner = new RowOwner({ core, register });
+    const own: LocalRows = {
+      readRow: (key, body) => core.epochs.within(() => reader.read(key, body)),
+      writeRow: (attempt) => owner.writeRow(attempt),
+    };
+    const rows = threads === undefined ? own : inSliceWorkers(own, threads);
+    [this.repair, this.register, this.rows, this.owner] = [repair, register, rows, rows];
+    const parts = { core, register, reader, repair };
+    this.writer = new RowWriter({ ...parts, owner: rows, read: rows.readRow });
+    this.scan = new QuorumScan(core, reader, repair);
     this.disputes = new Disputes(core.clock);
     this.counts = new Totals(core, (request) => this.scan.page(request));
     this.locks = new KeyedLocks(core.settings.updatesWaitingMax);
-    const { register, reader, writer, locks } = this;
-    this.mover = new RowMover({
-      core,
-      register,
-      reader,
-      writer,
-      locks,
-      change: (key, change, options) => this.change(key, change, options),
-    });
+    this.mover = new RowMover({ ...parts, writer: this.writer, locks: this.locks });
   }
 
   async get(ref: RowRef, want?: GetOptions): Promise<StoredRow | undefined> {
@@ -95,7 +98,7 @@ export class ReplicatedTables implements Tables {
   }
 
   private newest(ref: RowRef, body: boolean): Promise<Row | undefined> {
-    if (ref.passage === undefined) return this.read(keyOf(this.core.hasher, ref), body);
+    if (ref.passage === undefined) return this.rows.readRow(keyOf(this.core.hasher, ref), body);
     const way = this.wayOf(ref, ref.passage);
     return this.core.epochs.within(() => this.mover.read(way, body));
   }
@@ -136,26 +139,7 @@ export class ReplicatedTables implements Tables {
       const way = this.wayOf(ref, ref.passage);
       return this.core.epochs.within(() => this.mover.update(way, change, options));
     }
-    const key = keyOf(this.core.hasher, ref);
-    return this.locks.within(nameOf(key), () => this.change(key, change, options));
-  }
-
-  /** Reads first, so that an update that changes nothing needs no ballot. */
-  private async change(
-    key: RowKey,
-    change: RowChange,
-    options: UpdateOptions,
-  ): Promise<UpdateOutcome> {
-    const { body = false, wasRead = false } = options;
-    const write = () => this.core.epochs.within(() => this.register.update(key, change, options));
-    if (wasRead || options.resume !== undefined) return write();
-    const present = await this.read(key, body);
-    if (isMoved(present)) throw rowMoved(key);
-    const previous = liveRow(present);
-    const decided = decide(change, present);
-    if (decided.error !== undefined) throw decided.error.thrown;
-    if (decided.value === 'keep') return { version: previous?.version, changed: false, previous };
-    return write();
+    return this.writer.update(keyOf(this.core.hasher, ref), change, options);
   }
 
   async renew(ref: RowRef & { readonly above?: Version }, held: Row): Promise<void> {
@@ -224,9 +208,5 @@ export class ReplicatedTables implements Tables {
   private wayOf(ref: RowRef, { to, step, epoch }: RowMove): MovingRowKeys {
     const { hasher } = this.core;
     return { from: keyOf(hasher, ref), to: keyOf(hasher, { ...ref, partition: to, epoch }), step };
-  }
-
-  private read(key: RowKey, body: boolean): Promise<Row | undefined> {
-    return this.core.epochs.within(() => this.reader.read(key, body));
   }
 }

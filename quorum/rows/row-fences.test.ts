@@ -19,7 +19,7 @@ test.each([
   const put = (epoch: number, options: WriteOptions) =>
     thrownBy(world.run(tables.put({ ...ref, fence: fenceAt(epoch) }, rowOf('new'), options)));
   const attemptsOf = (error: unknown) =>
-    error instanceof InterruptedWrite ? error.attempts : expect.unreachable(String(error));
+    error instanceof InterruptedWrite ? error.attempt : expect.unreachable(String(error));
   const refusal = new Error('the caller no longer allows the write');
   const refuse = () => {
     throw refusal;

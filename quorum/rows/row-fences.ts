@@ -8,15 +8,15 @@ import type { Core } from '../core.ts';
 import { gather } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import type { RaisedFence, WriteAttempts } from '../tables.ts';
+import type { OpenAttempt, RaisedFence } from '../tables.ts';
 
 /** A fenced write that a device may have accepted. Repeat it with `resume` to learn its outcome. */
 export class InterruptedWrite extends Failure {
-  readonly attempts: WriteAttempts;
+  readonly attempt: OpenAttempt;
 
-  constructor(attempts: WriteAttempts) {
+  constructor(attempt: OpenAttempt) {
     super('denied', 'row-fenced', 'The write was fenced on some replicas. Resume it');
-    this.attempts = attempts;
+    this.attempt = attempt;
   }
 }
 

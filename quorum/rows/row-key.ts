@@ -59,12 +59,12 @@ export function uncopiedWriteOf(
   value: RowValue | undefined,
 ): RowWrite {
   if (value === undefined)
-    return { key, version, deleted: true, meta: noBytes, bytes: 0, body: noBytes };
+    return { key, version, source: version, deleted: true, meta: noBytes, bytes: 0, body: noBytes };
   checkSize(value);
   const { meta, bytes, body, heldSinceUs } = value;
   return heldSinceUs === undefined
-    ? { key, version, deleted: false, meta, bytes, body }
-    : { key, version, deleted: false, meta, bytes, body, heldSinceUs };
+    ? { key, version, source: version, deleted: false, meta, bytes, body }
+    : { key, version, source: version, deleted: false, meta, bytes, body, heldSinceUs };
 }
 
 /** The write that replicates a row, which must have been read with its body. */

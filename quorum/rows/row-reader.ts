@@ -159,10 +159,8 @@ export class RowReader {
     if (verdict !== 'indeterminate') return 'again';
     const agreed = agreedOf(seen, quorum.thresholds.majority);
     if (agreed !== undefined) return this.complete(key, body, agreed);
-    const isFull = quorum.failures.some(
-      ({ error }) => isFailure(error) && error.code === 'device-full',
-    );
-    if (isFull && !frees) return this.writeBack(key, body, { seen, primaries, frees: true });
+    if (quorum.lacksSpace && !frees)
+      return this.writeBack(key, body, { seen, primaries, frees: true });
     throw quorumFailure('read', quorum.failures.concat(seen.failures));
   }
 

@@ -2,19 +2,15 @@
 import { describe, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
-import { type AcceptOutcome, type Row, referenceFenceScope, sameVersion } from '#wire';
+import { type AcceptOutcome, type Row, sameVersion } from '#wire';
 import { Quorum } from '../quorum.ts';
 import { movedBallot } from '../spread/moved-mark.ts';
-import type { RowChange } from '../tables.ts';
 import { key, rowOf, ScriptedReplicas } from '../testing/scripted-replicas.ts';
 import { thrownBy } from '../testing/world.ts';
-import { InterruptedWrite } from './row-fences.ts';
-import { checkSpace, decide, RowRegister } from './row-register.ts';
+import { checkSpace, RowRegister } from './row-register.ts';
 
 const old = { timeUs: 10, coordinator: 2 };
 const all = [0, 1, 2];
-const write: RowChange = () => rowOf('new');
-const keep: RowChange = () => 'keep';
 
 async function start({ holders = all, prepares = '', accepts = '' } = {}) {
   const world = new ScriptedReplicas({ settings: { updateAttemptsMax: 4 } });
@@ -25,105 +21,8 @@ async function start({ holders = all, prepares = '', accepts = '' } = {}) {
     const rows = await world.rows();
     return rows.find((row) => rows.filter((one) => sameVersion(one?.version, row?.version))[1]);
   };
-  const update = (change: RowChange, of = key) => world.run(register.update(of, change));
-  return { world, register, chosen, update, backoffs: world.core.backoffs };
+  return { world, register, chosen, backoffs: world.core.backoffs };
 }
-
-describe('an update that changes nothing', () => {
-  test('writes nothing if a majority has the row', async () => {
-    const { world, update } = await start({ holders: [0, 1] });
-    expect(await update(keep)).toMatchObject({ changed: false, version: old });
-    expect(world.callsOf('acceptRow')).toEqual([0, 0, 0]);
-  });
-
-  test.each(['', 'xxx'])('first gets the row onto a majority (%s)', async (accepts) => {
-    const { update, chosen } = await start({ holders: [0], accepts });
-    const { version } = await update(keep);
-    expect(await chosen()).toMatchObject({ version, meta: Buffer.from('old') });
-  });
-
-  test('reports no version for a tombstone that it rewrites', async () => {
-    const { world, update } = await start({ holders: [] });
-    await world.hold([0], undefined, old);
-    expect((await update(keep)).version).toBeUndefined();
-  });
-
-  test("is not contended by a rival's write after a lost rewrite", async () => {
-    const { update } = await start({ holders: [0], accepts: 'xxx', prepares: '... www' });
-    expect((await update(keep)).previous?.meta.toString()).toBe('rival');
-  });
-
-  test('supersedes its own open attempt', async () => {
-    const { update, chosen } = await start({ accepts: 'xxx' });
-    const changes = [write, keep];
-    const { version } = await update((row) => (changes.shift() ?? keep)(row));
-    expect(version).not.toEqual(old);
-    expect(await chosen()).toMatchObject({ version, meta: Buffer.from('old') });
-  });
-});
-
-describe('an update', () => {
-  test.each(['lll', 'lxx', 'lxx xxx'])('finishes its open attempt once (%s)', async (accepts) => {
-    for (const value of [rowOf('new'), 'delete'] as const) {
-      const { update, chosen } = await start({ accepts });
-      let decisions = 0;
-      const { changed, version } = await update(() => (++decisions === 1 ? value : 'keep'));
-      const row = await chosen();
-      expect([changed, decisions, row?.deleted]).toEqual([true, 1, value === 'delete']);
-      expect(version).toEqual(value === 'delete' ? undefined : row?.version);
-    }
-  });
-
-  test.each([
-    { prepares: 'ppp' },
-    { accepts: 'ppp' },
-    // No replica has accepted, so the rival's row cannot be based on it.
-    { accepts: 'www' },
-  ])('overtakes a rival after one backoff (%j)', async (script) => {
-    const { update, backoffs } = await start(script);
-    expect([(await update(write)).changed, backoffs]).toEqual([true, [1]]);
-  });
-
-  test('moves to a later epoch at once', async () => {
-    const { world, update, backoffs } = await start();
-    await world.hold(all, 'later', { ...old, epoch: 3 });
-    expect([(await update(write)).version?.epoch, backoffs]).toEqual([3, []]);
-  });
-
-  test('fails on full devices only if no attempt is open', async () => {
-    await expect((await start({ accepts: 'fff' })).update(write)).rejects.toThrow(
-      withCode('device-full'),
-    );
-    expect((await (await start({ accepts: 'xxx fff' })).update(write)).changed).toBe(true);
-  });
-
-  test.each([
-    [{ prepares: '... ddd', accepts: 'xxx' }, true],
-    [{ prepares: '... xxx', accepts: 'xxx' }, false],
-    [{ prepares: 'ddd' }, false],
-  ])('is resumable only if it is fenced with an open attempt (%j)', async (script, expected) => {
-    const error = await thrownBy((await start(script)).update(write));
-    expect([error instanceof Failure, error instanceof InterruptedWrite]).toEqual([true, expected]);
-  });
-
-  test('with a fence does not count devices that are being refilled', async () => {
-    const script = { holders: [], accepts: '.rr' };
-    const fenced = { ...key, fence: { scope: 'c/00', epoch: 1 } };
-    expect((await (await start(script)).update(write)).changed).toBe(true);
-    await expect((await start(script)).update(write, fenced)).rejects.toThrow(
-      withCode('device-refilling'),
-    );
-  });
-
-  test('is not repeated after the reference fence has rejected it', async () => {
-    const { world, update } = await start();
-    for (const { memory } of world.devices)
-      await memory.raiseFence({ scope: referenceFenceScope, epoch: 9 });
-    await expect(update(() => ({ ...rowOf('new'), heldSinceUs: 8 }))).rejects.toMatchObject({
-      facts: { referenceFenceUs: 9 },
-    });
-  });
-});
 
 describe('settling a row', () => {
   test('returns a row that a majority has as it is', async () => {
@@ -135,6 +34,35 @@ describe('settling a row', () => {
     const { world, register, chosen, backoffs } = await start({ holders: [0], ...script });
     expect(await world.run(register.settle(key))).toEqual(await chosen());
     expect(backoffs).toEqual([1]);
+  });
+});
+
+describe('reaching a version', () => {
+  const wanted = { timeUs: 20, coordinator: 3, epoch: 2 };
+
+  test.each([[all], [[]]])('rewrites an older row, or none (%j)', async (holders) => {
+    const { world, register, chosen } = await start({ holders });
+    const version = await world.run(register.reach(key, wanted));
+    expect(await chosen()).toMatchObject({ version, deleted: holders.length === 0 });
+    expect(version?.epoch).toBe(2);
+  });
+
+  test('writes nothing if a majority has it', async () => {
+    const { world, register } = await start();
+    expect(await world.run(register.reach(key, old))).toEqual(old);
+    expect(world.callsOf('acceptRow')).toEqual([0, 0, 0]);
+  });
+
+  test('names the former version as the source of the rewrite', async () => {
+    const { world, register } = await start({ holders: [0] });
+    const version = await world.run(register.reach(key, old));
+    const row = await world.device(1).memory.readRow(key, { body: false, historySince: old });
+    expect(row?.history).toEqual({ accepted: [{ version, source: old }], isComplete: true });
+  });
+
+  test.each([{ prepares: 'ppp' }, { accepts: 'xxx' }])('can lose (%j)', async (script) => {
+    const { world, register } = await start(script);
+    expect(await world.run(register.reach(key, { ...old, timeUs: 11 }))).toBeUndefined();
   });
 });
 
@@ -163,12 +91,6 @@ describe('a row is marked as moved', () => {
   test("not after a rival's promise", async () => {
     const { world, register } = await start({ prepares: 'ppp' });
     expect(await world.run(register.leave(key, old, false))).toBe(false);
-  });
-
-  test('and then takes no update', async () => {
-    const { world, update } = await start();
-    await world.hold(all, undefined, movedBallot({ ...old, timeUs: 11 }));
-    await expect(update(write)).rejects.toThrow(withCode('row-moved'));
   });
 
   test('only in the version that was copied', async () => {
@@ -203,13 +125,4 @@ test.each([
     else if (reply === 'x') quorum.failed(device, new Failure('unreachable', 'lost', 'Lost'));
   const error = await thrownBy(Promise.resolve(quorum).then(checkSpace));
   expect(error).toEqual(code && withCode(code));
-});
-
-test('a change sees the version of a tombstone only, and may write a second one', () => {
-  const row: Row = { ...rowOf(''), sort: '', version: old, deleted: false, bodyLength: 0 };
-  const seen: unknown[] = [];
-  const again: RowChange = (_, deletedAs) => (seen.push(deletedAs) > 1 ? 'delete-again' : 'keep');
-  decide(again, row);
-  expect(decide(again, { ...row, deleted: true })).toEqual({ value: undefined });
-  expect(seen).toEqual([undefined, old]);
 });

@@ -24,7 +24,7 @@ import {
   countAccept,
   type RowRegister,
 } from '../rows/row-register.ts';
-import { type RowWriter, unconditionalChange, unconditionalFailure } from '../rows/row-writer.ts';
+import { overtaken, type RowWriter } from '../rows/row-writer.ts';
 import type {
   RowChange,
   RowMoveStep,
@@ -42,11 +42,6 @@ export interface RowMoverParts {
   readonly reader: RowReader;
   readonly writer: RowWriter;
   readonly locks: KeyedLocks;
-  readonly change: (
-    key: RowKey,
-    change: RowChange,
-    options: UpdateOptions,
-  ) => Promise<UpdateOutcome>;
 }
 
 /** A row's keys in the old and the new shard. */
@@ -84,24 +79,15 @@ export class RowMover {
   ): Promise<WriteOutcome> {
     // A row moves before it is deleted, so its copy is part of the deletion.
     const frees = value === undefined || options?.frees === true;
-    try {
-      const { register, core } = this.parts;
-      const written = await this.unlessMoved(way, () =>
-        register.update(way.from, unconditionalChange(value, options?.allow), {
-          frees,
-          resume: options?.resume,
-        }),
-      );
-      if (written !== undefined)
-        return {
-          version: written.version ?? core.versions.next(way.from),
-          previous: written.previous,
-        };
-      await this.leave(way, frees);
-    } catch (error) {
-      throw unconditionalFailure(error, way.from);
-    }
-    return this.parts.writer.write(way.to, value, options);
+    const { writer } = this.parts;
+    const written = await this.unlessMoved(way, () =>
+      writer.writeAfterReading(way.from, value, { ...options, frees }),
+    );
+    if (written !== undefined) return written;
+    await this.leave(way, frees).catch((error: unknown) => {
+      throw isFailure(error, 'conflict') ? overtaken(way.from, error) : error;
+    });
+    return writer.write(way.to, value, options);
   }
 
   async update(
@@ -109,12 +95,11 @@ export class RowMover {
     change: RowChange,
     options: UpdateOptions,
   ): Promise<UpdateOutcome> {
-    const done = await this.unlessMoved(way, () => this.parts.change(way.from, change, options));
+    const { writer } = this.parts;
+    const done = await this.unlessMoved(way, () => writer.update(way.from, change, options));
     if (done !== undefined) return done;
     await this.leave(way, options.frees === true);
-    return this.parts.locks.within(nameOf(way.to), () =>
-      this.parts.change(way.to, change, options),
-    );
+    return writer.update(way.to, change, options);
   }
 
   /** Copies the old row and marks it. In the step `carry`, a missing row needs no marker. */
@@ -164,7 +149,7 @@ export class RowMover {
   private async unlessMoved<T>(way: MovingRowKeys, work: () => Promise<T>): Promise<T | undefined> {
     if (way.step !== 'detect') return undefined;
     try {
-      return await this.parts.locks.within(nameOf(way.from), work);
+      return await work();
     } catch (error) {
       if (isFailure(error) && error.code === 'row-moved') return undefined;
       throw error;

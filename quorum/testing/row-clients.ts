@@ -133,7 +133,7 @@ function get(cluster: Cluster, recorder: Recorder): Promise<void> {
 /** Not idempotent, so a duplicated or lost update is detected. */
 function append(cluster: Cluster, recorder: Recorder, letter: string): Promise<void> {
   const longer = (state: State) => `${state ?? ''}+${letter}`;
-  const run = () => cluster.tables.update(ref, (row) => rowOf(longer(textOf(row))), { body: true });
+  const run = () => cluster.tables.update(ref, (row) => rowOf(longer(textOf(row))));
   const seen = (outcome: UpdateOutcome) => expectsState(textOf(outcome.previous), longer);
   return recorder.record(`append ${letter}`, run, seen, longer);
 }

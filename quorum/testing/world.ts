@@ -13,7 +13,7 @@ import {
   VirtualClock,
 } from '#common';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
-import { type Cluster, createCluster } from '../cluster.ts';
+import { type Cluster, type ClusterParts, createCluster } from '../cluster.ts';
 import { FailureDomains } from '../failure-domains.ts';
 import { fixedPlacement } from '../placement.ts';
 import type { RingLike } from '../ring-placement.ts';
@@ -74,7 +74,7 @@ export class TestReplicas {
   }
 
   /** Another client of the same devices, with an optional clock skew. */
-  cluster(skewUs = 0): Cluster {
+  cluster(skewUs = 0, parts: Partial<ClusterParts> = {}): Cluster {
     const all = this.devices.map((_, index) => index);
     const { replicas = 3, fragments } = this.options;
     const machines = all.map((id) => ({
@@ -107,6 +107,7 @@ export class TestReplicas {
       settings: { ...defaultsOf(clusterSettings), ...this.options.settings },
       log: this.options.log ?? silentLogger,
       metrics: createMetrics(),
+      ...parts,
     });
   }
 

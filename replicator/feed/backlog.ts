@@ -39,7 +39,7 @@ export class Backlog {
       const earlierUs = row === undefined ? never : backlogRow.decode(row).sinceUs;
       return backlogRow.encode({ sinceUs: Math.min(sinceUs, earlierUs) }, object?.bytes);
     };
-    await tables.update({ ...this.rows, sort: name }, merge, { wasRead: true });
+    await tables.update({ ...this.rows, sort: name }, merge);
     this.sinceUs = Math.min(this.sinceUs, sinceUs);
     this.addedSinceUs = Math.min(this.addedSinceUs, sinceUs);
   }
@@ -51,7 +51,6 @@ export class Backlog {
         ? 'delete'
         : backlogRow.encode({ sinceUs: sentThroughUs }, present.bytes);
     await this.context.tables.update({ ...this.rows, sort: row.sort }, change, {
-      wasRead: true,
       frees: true,
     });
   }

@@ -24,11 +24,7 @@ export interface LeaseRow<T> {
 export interface LeaseStore<T> {
   read(): Promise<LeaseRow<T>>;
   /** Compare-and-set. Returns whether `value` was written. */
-  writeIf(
-    value: T,
-    condition: (present: LeaseRow<T>) => boolean,
-    isRenewal: boolean,
-  ): Promise<boolean>;
+  writeIf(value: T, condition: (present: LeaseRow<T>) => boolean): Promise<boolean>;
 }
 
 export interface Observation<T> extends LeaseRow<T> {
@@ -74,12 +70,12 @@ export class RowLease<T extends Leased> {
   take(observed: LeaseRow<T>, value: T): Promise<boolean> {
     const isUncontested = (present: LeaseRow<T>) =>
       present.revision === observed.revision || this.holds(present);
-    return this.store.writeIf(value, isUncontested, false);
+    return this.store.writeIf(value, isUncontested);
   }
 
   /** False if the lease is lost. A value with an empty holder releases it. */
   renew(value: T): Promise<boolean> {
-    return this.store.writeIf(value, (present) => this.holds(present), true);
+    return this.store.writeIf(value, (present) => this.holds(present));
   }
 
   /** Repeats `renew` until it returns false. Throws once it has failed for `failingMsMax`. */
@@ -115,10 +111,10 @@ export function leaseInRow<T>(
   });
   return {
     read: async () => leaseOf(await tables.get(ref)),
-    writeIf: async (value, condition, wasRead) => {
+    writeIf: async (value, condition) => {
       const change = (row: StoredRow | undefined) =>
         condition(leaseOf(row)) ? codec.encode(value) : 'keep';
-      return (await tables.update(ref, change, { frees: true, wasRead })).changed;
+      return (await tables.update(ref, change, { frees: true })).changed;
     },
   };
 }

@@ -98,7 +98,9 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
   if (context.time) context.time.cluster = new MemberClocks(core, context.time.keeper);
   const witnesses = new MemberWitnesses(core, dataPlane.guard, context.random);
   shareRepair(core, dataPlane.replicator);
-  const serve: ServeDevices = (served) => serveFromWorkers({ ...served, tls }, context, below);
+  const { rowOwner } = dataPlane.cluster;
+  const serve: ServeDevices = (served) =>
+    serveFromWorkers({ ...served, tls, rowOwner }, context, below);
   await openMemberStorage(core, dataPlane.links, serve);
   return new RunningMember(parts, core, { transport, witnesses });
 }

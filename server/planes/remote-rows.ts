@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, KeyedLocks } from '#common';
-import type { RowChange, RowRef, Rows, StoredRow, UpdateOptions, UpdateOutcome } from '#quorum';
+import type { RemoteChange, RowRef, Rows, StoredRow, UpdateOptions, UpdateOutcome } from '#quorum';
 import type { Version } from '#wire';
 
 interface Present {
@@ -12,8 +12,8 @@ interface Present {
   readonly deletedAs: Version | undefined;
 }
 
-type Options = Pick<UpdateOptions, 'body' | 'frees'>;
-type Attempt = { readonly seen: Present; readonly next: ReturnType<RowChange> };
+type Options = Pick<UpdateOptions, 'frees'>;
+type Attempt = { readonly seen: Present; readonly next: ReturnType<RemoteChange> };
 
 export interface ServedRows extends Omit<Rows, 'update'> {
   /** Applies the attempt if the row is unchanged. Otherwise returns the current row. */
@@ -31,7 +31,7 @@ export function serveRows({ update, ...rest }: Rows): ServedRows {
     ...rest,
     replace: async (ref, attempt, options) => {
       let differing: Present | undefined;
-      const change: RowChange = (row, deletedAs) => {
+      const change: RemoteChange = (row, deletedAs) => {
         const present = { row, deletedAs };
         const isSame = attempt !== undefined && isSameContent(attempt.seen, present);
         differing = isSame ? undefined : present;
@@ -50,7 +50,7 @@ function isSameContent(one: Present, other: Present): boolean {
 }
 
 export function remoteRows({ replace, ...rest }: ServedRows): Rows {
-  const update = async (ref: RowRef, change: RowChange, options: Options) => {
+  const update = async (ref: RowRef, change: RemoteChange, options: Options) => {
     let attempt: Attempt | undefined;
     for (let tried = 0; tried < attemptsMax; tried++) {
       const answer = await replace(ref, attempt, options);

@@ -1,7 +1,13 @@
 /** Serves this process's devices to other nodes, from every worker at one port. */
 import { Undo } from '#common';
 import { keepRenewed, reloadCertificates } from '#membership/tls/certificates';
-import { type DeviceService, type RingEpochs, serveDevices, type TlsIdentity } from '#wire';
+import {
+  type DeviceService,
+  type RingEpochs,
+  type RowOwnerService,
+  serveDevices,
+  type TlsIdentity,
+} from '#wire';
 import type { ServerContext, WorkerShare } from '../process/context.ts';
 import {
   callsOf,
@@ -12,6 +18,8 @@ import {
 
 export interface ServedDevices {
   readonly devices: ReadonlyMap<number, DeviceService>;
+  /** Undefined on a storage node. */
+  readonly rowOwner?: RowOwnerService | undefined;
   readonly address: { readonly host: string; readonly port: number };
   /** Both change in place. */
   readonly tls: TlsIdentity;
@@ -53,7 +61,7 @@ export async function reloadAllCertificates({ workers, clock }: ServerContext): 
 
 export function deviceWorkerCalls(
   workers: WorkerShare,
-  devices: ServedDevices['devices'],
+  served: Pick<ServedDevices, 'devices' | 'rowOwner'>,
   context: ServerContext,
 ): DeviceWorkerCalls {
   const opened = new Undo();
@@ -73,7 +81,7 @@ export function deviceWorkerCalls(
         { renew, log: context.log, clock: context.clock },
         opened,
       );
-      const server = await listen({ devices, address, tls, ringEpochs }, workers, context);
+      const server = await listen({ ...served, address, tls, ringEpochs }, workers, context);
       opened.add(() => server.close());
       endStale = server.endStale;
     },

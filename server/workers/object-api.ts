@@ -17,7 +17,7 @@ import { weightedDevices } from '#membership/ring/code-width';
 import { version } from '#membership/version';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
 import { createS3Server, createSwiftServer, defaultEncryptionOf, queueExpiry } from '#proxy';
-import { type Cluster, createCluster, ownedTables } from '#quorum';
+import { type Cluster, createCluster } from '#quorum';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { replicationTargets } from '#replicator/foreign/replication-targets';
 import { devicesOfClass } from '#ring';
@@ -48,6 +48,7 @@ export function openCluster(
     formerHashes: loadFormerHashes(folder),
     coordinator: random.bytes(4).readUInt32BE(),
     blobSlice: () => (threads !== undefined && threads.self < threads.slices ? threads.self : 0),
+    threads,
     pingWorkers: offerPings(threads ?? soleThread(), machine),
     slowCalls,
     settings: settings.cluster,
@@ -73,7 +74,7 @@ export function createObjects(
   const outgoing = outgoingGateOf(folder);
   const objects: ObjectService = createObjectService({
     soleCoordinator,
-    tables: workers ? ownedTables(tables, workers.threads, { ...settings.cluster, clock }) : tables,
+    tables,
     blobs,
     workers: workers && { ...workers.counters.objects, threads: workers.threads },
     replication: feedReplication({ open: cluster.openFeed, outgoing }),

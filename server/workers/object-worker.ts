@@ -10,6 +10,7 @@ import { Membership } from '#membership/membership';
 import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
 import { RequestRecorder, TrafficCounts } from '#proxy';
+import type { Cluster } from '#quorum';
 import type { DeviceService } from '#wire';
 import { batchAccountChanges } from '../interfaces/account-changes.ts';
 import { listenForApi } from '../interfaces/api-listener.ts';
@@ -38,7 +39,7 @@ const watchLoadMs = 1_000;
 export async function openObjectWorker(
   parts: ObjectWorkerParts,
   context: ServerContext,
-): Promise<Omit<ObjectWorkerCalls, 'openObjects'>> {
+): Promise<Omit<ObjectWorkerCalls, 'openObjects'> & Pick<Cluster, 'rowOwner'>> {
   const { workers, folder, salt, soleCoordinator } = parts;
   const { threads } = workers;
   const main = callsOf<MainCalls>(threads, 0);
@@ -64,6 +65,7 @@ export async function openObjectWorker(
   let tls: ServerTls | undefined;
   let data: ObjectApi | undefined;
   return {
+    rowOwner: cluster.rowOwner,
     follow: async (map, member, addresses) => {
       membership.member = member;
       await membership.relocate(addresses);

@@ -5,6 +5,7 @@ import { meterMemory } from '#common/memory/memory-metrics';
 import type { HandoverNet } from '#common/threads/socket-handover';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import { dataFolder } from '#membership/folder/data-folder';
+import type { RowOwnerService } from '#wire';
 import { createMemoryBudget } from '../memory-budget.ts';
 import type { Machine, WorkerStart } from '../process/machine.ts';
 import { createStores } from './create-stores.ts';
@@ -67,9 +68,14 @@ export function runWorker(
     jobs: async () => work.jobs.list(),
     flushLog: () => new Promise((resolve) => log.flush(() => resolve())),
   });
-  offerCalls(threads, deviceWorkerCalls(workers, devices, context));
+  // A member's worker opens its objects before it serves its devices.
+  const served: { devices: typeof devices; rowOwner?: RowOwnerService } = { devices };
+  offerCalls(threads, deviceWorkerCalls(workers, served, context));
   threads.offer('openObjects', async (objects: ObjectsStart) => {
     const { openObjectWorker } = await loadObjects();
-    offerCalls(threads, await openObjectWorker({ ...objects, workers, folder, devices }, context));
+    const parts = { ...objects, workers, folder, devices };
+    const { rowOwner, ...calls } = await openObjectWorker(parts, context);
+    served.rowOwner = rowOwner;
+    offerCalls(threads, calls);
   });
 }

@@ -11,6 +11,7 @@ import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { TestCloud } from '../support/cloud.ts';
+import { overwrite, raceForLock, type Send } from '../support/key-races.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import type { S3Keys } from '../support/s3-client.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
@@ -142,6 +143,16 @@ test('a member that is not the controller backs up a volume to a folder of its o
   expect(await b.call('volume-backup-verify', { folder })).toEqual([
     { backup: expect.any(String), readBytes: mib, comparedBytes: mib },
   ]);
+});
+
+test('concurrent writers of one key through all members get exact answers', async () => {
+  const send: Send = (client, call) => ([a, b, c][client % 3] ?? a).s3(cloud.info.s3, call);
+  await send(0, { method: 'PUT', path: '/races' });
+  const put = (client: number, body: string) =>
+    send(client, { method: 'PUT', path: '/races/key', body });
+  expect(await overwrite(put, { clients: 6, count: 60 })).toEqual({ 200: 60 });
+  for (let race = 0; race < 20; race++)
+    expect(await raceForLock(send, `/races/lock${race}`, 3)).toEqual([200, 412, 412]);
 });
 
 test('concurrent uploads through all members stay within a quota', async () => {

@@ -1,6 +1,6 @@
 /** A completed upload's row reaches one device of three. It must not outlive its data. */
 import { Buffer } from 'node:buffer';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger } from '#common';
 import { createObjectService, type ObjectService, objectSettings, type UploadRef } from '#objects';
 import { readAll } from '../../objects/object-service.contract.ts';
@@ -32,11 +32,19 @@ function front(skewUs = 0): ObjectService {
     beforeWrite = undefined;
     reachesOneDevice = false;
     await before();
-    const decide: typeof change = (present, deletedAs, ballot) => {
-      if (isLone && ballot !== undefined) away(0, 1);
-      return change(present, deletedAs, ballot);
-    };
-    return await update(ref, decide, options).finally(() => away(lone));
+    // The others have promised, and then go away.
+    const spies = [0, 1].map((at) => {
+      const { service } = world.device(at);
+      const accept = service.acceptRow.bind(service);
+      return vi.spyOn(service, 'acceptRow').mockImplementation((write) => {
+        if (isLone && write.key.table === ref.table && write.copied !== true) away(0, 1);
+        return accept(write);
+      });
+    });
+    return await update(ref, change, options).finally(() => {
+      for (const spy of spies) spy.mockRestore();
+      away(lone);
+    });
   };
   const random = seededRandom(world.random.below(2 ** 32));
   const shared = { clock: world.clock, random, log: silentLogger, settings };

@@ -17,7 +17,7 @@ const harmless = {
   'block-gateway/volumes/holder/reports.ts': 'ends the graphs of I/O',
   'block-gateway/volumes/holder/traffic.ts': 'shows when a client connected',
   'quorum/replica.ts': 'shows when a device was slow',
-  'quorum/threads/owned-tables.ts': 'repeats a check after a jump',
+  'quorum/owners/remote-owners.ts': 'chooses between two safe ways to write',
   'objects/encryption/key-store.ts': 'shows when a key was made',
   'replicator/devices/reclaim/begin-pass.ts': 'makes a unique epoch',
 };

@@ -56,7 +56,7 @@ export async function changeHolding(
     const body = encode(after);
     return body.equals(encode(stored)) ? 'keep' : { meta: Buffer.alloc(0), bytes: 0, body };
   };
-  await tables.update(refOf(volume, 'holders'), next, { body: true, frees: true });
+  await tables.update(refOf(volume, 'holders'), next, { frees: true });
   if (writers !== undefined) await tables.delete(refOf(volume, 'writers'));
   return after;
 }

@@ -79,15 +79,11 @@ export class MeasureStore {
     let part = this.parts.get(key) ?? (await this.beginDay(group, day, expires));
     for (;;) {
       let full = false;
-      await this.tables.update(
-        refOf(group, day, part),
-        (present) => {
-          const block = present === undefined ? emptyBlock : blockOf(present);
-          full = block.full;
-          return full ? 'keep' : rowOf(appendToBlock(block, loose, originUs));
-        },
-        { body: true },
-      );
+      await this.tables.update(refOf(group, day, part), (present) => {
+        const block = present === undefined ? emptyBlock : blockOf(present);
+        full = block.full;
+        return full ? 'keep' : rowOf(appendToBlock(block, loose, originUs));
+      });
       this.parts.set(key, part);
       if (!full) return;
       part += 1;
@@ -110,14 +106,10 @@ export class MeasureStore {
     // Before any write, so that it frees space on a full device too.
     if (expires && this.retention !== undefined) await expire(this.tables, group, this.retention);
     const originUs = last.day * dayUs;
-    await this.tables.update(
-      refOf(group, last.day, last.part),
-      (present) => {
-        const block = present === undefined ? emptyBlock : blockOf(present);
-        return block.loose.length === 0 ? 'keep' : rowOf(packedBlock(block, originUs));
-      },
-      { body: true },
-    );
+    await this.tables.update(refOf(group, last.day, last.part), (present) => {
+      const block = present === undefined ? emptyBlock : blockOf(present);
+      return block.loose.length === 0 ? 'keep' : rowOf(packedBlock(block, originUs));
+    });
     return 0;
   }
 }

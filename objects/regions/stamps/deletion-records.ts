@@ -50,7 +50,5 @@ export async function recordDeletion(
     const { stamp } = compareStamps(present.stamp, deletion.stamp) > 0 ? present : deletion;
     return jsonRowValue('x', { stamp: encodeStamp(stamp) });
   };
-  await retryUnknownOutcome(() =>
-    tables.update(refOf(regions, deletion), higher, { frees: true, wasRead: true }),
-  );
+  await retryUnknownOutcome(() => tables.update(refOf(regions, deletion), higher, { frees: true }));
 }

@@ -25,7 +25,8 @@ export async function swapRow(
   const ref = objectRef(request.container, request.name);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const readMs = clock.monotonicMs();
-    const { row, deletedAs } = await readUnversioned(context, request);
+    const seen = await readUnversioned(context, request);
+    const { row, deletedAs } = seen;
     const next = await decide(row);
     if (next === 'keep') return undefined;
     if (!request.isPresent()) await request.renew();
@@ -36,7 +37,8 @@ export async function swapRow(
       if (!request.isPresent(ballot)) throw containerChanged();
       return next;
     };
-    if ((await tables.update(ref, change, { frees, wasRead: true })).changed) return row;
+    const options = { frees, seen, hasLost: attempt > 0 };
+    if ((await tables.update(ref, change, options)).changed) return row;
   }
   throw tooManyChanges({ ref: request });
 }

@@ -83,8 +83,9 @@ export async function erase({ site, signal }: Upkeep, container: Container): Pro
       const keys: readonly string[] = page.entries.flatMap(({ row }) => row?.sort ?? []);
       await inParallel(keys, inFlightMax, async (sort) => {
         const ref = { ...objectRef(container, sort), table };
-        const { previous } = await context.tables.update(ref, () => 'delete', { wasRead: true });
-        if (table === objectTable) discardReplaced(context, { container, name: sort }, previous);
+        const { previous } = await context.tables.update(ref, () => 'delete');
+        if (table === objectTable)
+          discardReplaced(context, { container, name: sort }, { previous });
       });
       marker = page.more ? keys.at(-1) : undefined;
     }

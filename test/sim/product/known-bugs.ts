@@ -45,7 +45,7 @@ export const productBugs: readonly Bug[] = [
   {
     name: 'rows are handed off between the devices of one machine',
     only: 'product',
-    file: 'quorum/rows/row-writer.ts',
+    file: 'quorum/rows/row-register.ts',
     from: 'skipSuspended(primaries, quorum);',
     to: '{ replicas: primaries, spare: ((others) => () => others.pop())(this.core.all.filter((one) => !primaries.includes(one))) };',
   },

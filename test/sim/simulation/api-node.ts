@@ -1,6 +1,7 @@
 /** A simulated API node: the production cluster client and replicator, with its own clock. */
 
 import {
+  assert,
   type Clock,
   createMetrics,
   defaultsOf,
@@ -13,14 +14,7 @@ import {
 } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { Membership } from '#membership/membership';
-import {
-  type Cluster,
-  clusterSettings,
-  createCluster,
-  ownedTables,
-  type Referrers,
-  type Tables,
-} from '#quorum';
+import { type Cluster, clusterSettings, createCluster, type Referrers, type Tables } from '#quorum';
 import {
   createReplicator,
   type Replicator,
@@ -198,25 +192,25 @@ export class ApiNode {
     const { view: ring, devices } = membership;
     const common = { ring, devices, clock, log: silentLogger };
     const settings = defaultsOf(clusterSettings);
-    const openCluster = (worker: number) =>
+    const openCluster = (threads: ThreadCalls) =>
       createCluster({
         ...common,
         salt,
         random,
         coordinator: random.below(2 ** 32),
-        blobSlice: () => worker,
+        blobSlice: () => threads.self,
+        threads: threads.count === 1 ? undefined : threads,
         settings,
         metrics: createMetrics(),
       });
-    const cluster = openCluster(0);
-    const clusters: Cluster[] = [];
-    const workers = startThreads(this.parts.workers ?? oneWorker, clock, random).map((threads) => {
-      const own = threads.self === 0 ? cluster : openCluster(threads.self);
-      clusters.push(own);
-      if (threads.count === 1) return { threads: undefined, cluster };
-      const tables = ownedTables(own.tables, threads, { ...settings, clock });
-      return { threads, cluster: { tables, blobs: own.blobs } };
-    });
+    const started = startThreads(this.parts.workers ?? oneWorker, clock, random);
+    const workers = started.map((threads) => ({
+      threads: threads.count === 1 ? undefined : threads,
+      cluster: openCluster(threads),
+    }));
+    const clusters = workers.map((worker) => worker.cluster);
+    const [cluster] = clusters;
+    assert(cluster !== undefined, 'a process has a worker');
     const { orphanGraceMs, tombstoneAgeMs, tombstoneSettleMs } = this.paces;
     this.disk = this.disk.crash(random);
     const replicator = createReplicator({

@@ -229,7 +229,7 @@ export class Client {
     await this.record(register, `append ${more}`, {
       run: () =>
         front.request(({ tables }) =>
-          tables.update(register.ref, (row) => rowOf(longer(textOf(row))), { body: true, frees }),
+          tables.update(register.ref, (row) => rowOf(longer(textOf(row))), { frees }),
         ),
       apply:
         ({ previous }) =>

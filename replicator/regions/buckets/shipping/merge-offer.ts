@@ -249,7 +249,7 @@ async function mergeUnversioned(
       return objectValue(row, body);
     }),
   );
-  discardReplaced(context, target, previous, written);
+  discardReplaced(context, target, { previous }, written);
   return verdict;
 }
 
