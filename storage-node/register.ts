@@ -25,14 +25,14 @@ export function decideAccept(
   expected?: Version,
 ): AcceptDecision {
   const { accepted, promised } = state;
-  if (expected !== undefined && !sameVersion(accepted ?? noVersion, expected))
-    return { decision: 'superseded', by: newer(accepted ?? noVersion, promised) };
   if (accepted !== undefined) {
     const order = compareVersions(version, accepted);
     // Repeating the acknowledgement is safe, whatever was promised since.
     if (order === 0) return repeated;
     if (order < 0) return { decision: 'superseded', by: newer(accepted, promised) };
   }
+  if (expected !== undefined && !sameVersion(accepted ?? noVersion, expected))
+    return { decision: 'superseded', by: newer(accepted ?? noVersion, promised) };
   if (promised !== undefined && compareVersions(version, promised) < 0)
     return { decision: 'superseded', by: promised };
   return write;

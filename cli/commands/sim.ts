@@ -108,7 +108,7 @@ export function simCommand(): Command {
     )
     .option(
       '--only <parts>',
-      'comma-separated list of product, cluster, rollbacks, failover, leases, members, member-record, objects, volumes, gateways, regions, region-link, rebuilds (default: all but rebuilds, or product when exploring)',
+      'comma-separated list of product, cluster, owners, mixed-owners, rollbacks, failover, leases, members, member-record, objects, volumes, gateways, regions, region-link, rebuilds (default: all but rebuilds and mixed-owners, or product when exploring)',
     )
     .option(
       '--without <kinds>',

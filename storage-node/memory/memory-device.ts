@@ -24,6 +24,7 @@ import {
   type ScanRequest,
   type Version,
 } from '#wire';
+import { AcceptHistory } from '../accept-history.ts';
 import {
   checkBlobKey,
   checkBlobLength,
@@ -67,6 +68,8 @@ export interface MemoryDevice extends DeviceService {
   damageBlob(key: BlobKey): void;
   /** Simulates the detection of lost data. The stored rows and blobs are kept. */
   beginRefill(): void;
+  /** Simulates a restart, which loses only the history of accepts. */
+  restart(): void;
 }
 
 export function createMemoryDevice(options: { readonly refilling?: boolean } = {}): MemoryDevice {
@@ -107,6 +110,10 @@ class Device implements MemoryDevice {
 
   beginRefill(): void {
     this.refilling = true;
+  }
+
+  restart(): void {
+    this.rows.history = new AcceptHistory();
   }
 
   private checkReadable(): void {

@@ -35,7 +35,7 @@ interface Partition {
 export class MemoryRows {
   private readonly partitions = new Map<string, Partition>();
   readonly feed = new MemoryFeed();
-  readonly history = new AcceptHistory();
+  history = new AcceptHistory();
   rows = 0;
   quarantined = 0;
   healed = 0;

@@ -5,6 +5,7 @@ import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
+import { ownerBugs } from './owners/known-bugs.ts';
 import { productBugs } from './product/known-bugs.ts';
 import { regionLinkBugs } from './regions/link/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
@@ -22,6 +23,7 @@ export interface Bug extends Edit {
   /** The simulation that should find it. The default is the cluster simulation. */
   readonly only?:
     | 'product'
+    | 'owners'
     | 'regions'
     | 'region-link'
     | 'failover'
@@ -42,6 +44,7 @@ export interface Bug extends Edit {
 
 export const bugs: readonly Bug[] = [
   ...productBugs,
+  ...ownerBugs,
   ...rollbackBugs,
   ...regionBugs,
   ...regionLinkBugs,

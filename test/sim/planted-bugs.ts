@@ -22,6 +22,7 @@ const root = join(import.meta.dirname, '../..');
 const days = {
   product: '90',
   cluster: '1',
+  owners: '1',
   failover: '0.05',
   rollbacks: '0.01',
   leases: '0.1',

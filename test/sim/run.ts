@@ -21,6 +21,8 @@ const { decodeRingFile } = await import('#ring');
 const worlds = {
   product: async () => (await import('./product/simulation.ts')).simulateProduct,
   cluster: async () => (await import('./simulation/simulation.ts')).simulate,
+  owners: async () => (await import('./owners/simulation.ts')).simulateOwners,
+  'mixed-owners': async () => (await import('./owners/simulation.ts')).simulateMixedOwners,
   failover: async () => (await import('./failover/simulation.ts')).simulateFailover,
   rollbacks: async () => (await import('./simulation/simulation.ts')).simulateRollbacks,
   leases: async () => (await import('./leases/simulation.ts')).simulateLeases,
@@ -54,7 +56,7 @@ const { values } = parseArgs({
     'processor-minutes': { type: 'string' },
     ring: { type: 'string' },
     workers: { type: 'string' },
-    /** Comma-separated simulations. The default is all except the slow `rebuilds`. */
+    /** Comma-separated simulations. The default is all except `byName`. */
     only: { type: 'string' },
     /** Kinds of fault and of operation to exclude. */
     without: { type: 'string', default: '' },
@@ -68,7 +70,10 @@ const { values } = parseArgs({
 // The product simulation builds its own rings.
 const { product: _product, ...withRings } = worlds;
 const possible = values.ring === undefined ? worlds : withRings;
-const names = values.only?.split(',') ?? Object.keys(possible).filter((one) => one !== 'rebuilds');
+/** One is slow, and the other needs the repository's history. */
+const byName = ['rebuilds', 'mixed-owners'];
+const usual = Object.keys(possible).filter((one) => !byName.includes(one));
+const names = values.only?.split(',') ?? usual;
 const chosen = names.filter(isWorld);
 refuseUnknown(values.ring === undefined ? 'simulation' : 'simulation for a ring', names, possible);
 if (values.profile !== undefined)

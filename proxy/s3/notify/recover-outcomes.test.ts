@@ -132,7 +132,14 @@ test.each([
         keyOf(...args).table === 'object' ? Promise.reject(failure) : call.apply(memory, args);
     memory.acceptRow = refusing(memory.acceptRow, (row) => row.key);
     memory.prepareRow = refusing(memory.prepareRow, (key) => key);
-    if (state === 'down') memory.readRow = refusing(memory.readRow, (key) => key);
+    if (state !== 'down') continue;
+    memory.readRow = refusing(memory.readRow, (key) => key);
+    memory.scanRows = refusing(memory.scanRows, (scan) => ({ ...scan, sort: '' }));
+    // A row that only the healthy replica had could not be read at all.
+    const healthy = world.device(0).memory;
+    const { acceptRow } = healthy;
+    healthy.acceptRow = (row) =>
+      row.key.table === 'object' ? Promise.reject(failure) : acceptRow.call(healthy, row);
   }
   const failing = notifier.creating(subject, 'ObjectCreated:Put', put);
   await expect(world.run(failing)).rejects.toThrow(Failure);
