@@ -36,6 +36,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'block-gateway/engine/points/releaser.ts': [inVolumeExpiry],
   'objects/walker/bucket-walker.ts': [{ exempt: 'Each job is listed where it starts its walker.' }],
   'block-gateway/iscsi/iscsi.ts': [storesNothing],
+  'proxy/sites/site-origins.ts': [storesNothing],
   'core/volume/kept-data.ts': ['keptData'],
   'core/volume/exports/export-creators.ts': [
     { exempt: 'It deletes an export as the API does, and that operation is swept.' },
