@@ -62,11 +62,12 @@ export class RequestMemory {
     return this.transfer.run(work);
   }
 
-  /** A refused client may go on sending for seconds, and must not keep others out meanwhile. */
-  drain(): void {
+  /** For a response before the end of the body. Swift's bulk requests are refused with 200. */
+  drain(isRefused: boolean): void {
     // The kernel enlarges the buffer of a socket that is read quickly.
     if (this.transfer.isScarce) this.unlimit = limitReceivedBytes(this.socket, drainedBytesMax);
-    this.release();
+    // The client may go on sending for seconds, and must not keep others out meanwhile.
+    if (isRefused) this.release();
   }
 
   end(): void {

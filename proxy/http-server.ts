@@ -294,7 +294,7 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     const memory = log.memory && new RequestMemory(log.memory, exchange, channel.socket);
     try {
       handled = await (memory?.run(() => handler(exchange)) ?? handler(exchange));
-      if (handled.status >= 400 && !body.isDone) memory?.drain();
+      if (!body.isDone) memory?.drain(handled.status >= 400);
       responseMs = clock.monotonicMs() - exchange.startedMs;
       // Below a prefix, objects share their origin with the cloud's own APIs.
       const reply = prefix === undefined ? handled : sandboxed(handled);
