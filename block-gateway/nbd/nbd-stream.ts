@@ -10,6 +10,7 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { canReadNow, Failure, readInto, readNow } from '#common';
+import { limitSilence } from '#common/system/socket-buffers';
 import { detachSocket } from '#common/threads/socket-handover';
 import type { NbdClient } from './exports.ts';
 import { type NbdTls, pskHint } from './tls.ts';
@@ -28,6 +29,12 @@ export interface NbdStreamEvents {
   readonly ended: () => void;
   readonly failed: (error: Error) => void;
 }
+
+/**
+ * A failover waits until the dead host's connection has ended. Clients with a pre-shared key are
+ * links and QEMU, which reconnect. Others keep TCP's long timeouts, since `nbd-client` does not.
+ */
+const keyedSilenceSeconds = 30;
 
 export class NbdStream {
   private readonly accepted: Duplex;
@@ -106,6 +113,7 @@ export class NbdStream {
       );
     });
     secured.on('data', this.receive);
+    if (identity !== undefined) limitSilence(secured, keyedSilenceSeconds);
     const subject = secured.authorized ? subjectOf(secured) : undefined;
     return {
       tls: true,

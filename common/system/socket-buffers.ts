@@ -1,4 +1,4 @@
-/** Limits the kernel's buffers of a TCP connection, which count against a cgroup's memory. */
+/** Limits the kernel's buffers of a TCP connection, and how long it keeps one that is dead. */
 import type { Duplex } from 'node:stream';
 import { findKoffi } from './koffi.ts';
 
@@ -6,6 +6,9 @@ type Option = readonly [level: number, name: number];
 
 const notSentLowWater: Option = [6, 25];
 const receiveBuffer: Option = [1, 8];
+const keepAliveIdle: Option = [6, 4];
+const keepAliveInterval: Option = [6, 5];
+const userTimeout: Option = [6, 18];
 /** Since Linux 5.14. */
 const bufferLock: Option = [1, 72];
 let setsockopt: ((...values: unknown[]) => unknown) | undefined;
@@ -20,6 +23,13 @@ export function limitReceivedBytes(socket: Duplex, bytes: number): () => void {
   // The kernel doubles the value.
   setOption(socket, receiveBuffer, bytes / 2);
   return () => setOption(socket, bufferLock, 0);
+}
+
+/** For a socket with keepalive, whose probes alone would not end one with unacknowledged data. */
+export function limitSilence(socket: Duplex, seconds: number): void {
+  for (const option of [keepAliveIdle, keepAliveInterval])
+    setOption(socket, option, Math.ceil(seconds / 6));
+  setOption(socket, userTimeout, seconds * 1000);
 }
 
 /** Does nothing where the system lacks the option, or the stream is no open TCP or TLS socket. */

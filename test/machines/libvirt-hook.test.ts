@@ -2,7 +2,7 @@
  * A guest of real libvirt commits to SQLite on two volumes, while it moves between two hosts with
  * the hook: it is killed, migrated, failed over and brought back. The tests run in order.
  */
-// @covers cli/commands/volume/libvirt common/mounts common/volume-client core/volume/exports
+// @covers cli/commands/volume/libvirt common/mounts common/volume-client core/volume/exports block-gateway/nbd
 // @needs root namespaces procps nftables servers guest sqlite3 libvirt libvirt-daemon libvirt-daemon-driver-qemu
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -240,7 +240,7 @@ test('it fails over from a host that lost power, with no command', async () => {
   const startedMs = performance.now();
   const isIdle = async () =>
     (await Promise.all(ledgers.map(holdersOf))).flat().every((one) => !one.connected);
-  await until(isIdle, Boolean, patiently);
+  await until(isIdle, Boolean, { timeoutMs: 90_000 });
   say(
     `the gateway noticed the dead host after ${Math.round((performance.now() - startedMs) / 1000)} s`,
   );
