@@ -25,7 +25,7 @@ export function limitReceivedBytes(socket: Duplex, bytes: number): () => void {
   return () => setOption(socket, bufferLock, 0);
 }
 
-/** For a socket with keepalive, whose probes alone would not end one with unacknowledged data. */
+/** For a socket with keepalive. Its probes alone would not end one with unacknowledged data. */
 export function limitSilence(socket: Duplex, seconds: number): void {
   for (const option of [keepAliveIdle, keepAliveInterval])
     setOption(socket, option, Math.ceil(seconds / 6));
