@@ -50,11 +50,20 @@ export class RowClients {
     const revived = this.reads.flatMap(({ text, startMs }) =>
       startMs > (this.freedMs.get(text) ?? Infinity) ? `${text} was read after it was freed` : [],
     );
-    if (isLinearizable(this.history)) return revived;
+    // A value that nobody has seen explains nothing, and would only multiply the orders to try.
+    const seen = this.reads.map(({ text }) => text).join();
+    const isUnseen = ({ what, end }: Operation) =>
+      end === Infinity && !seen.includes(/ (\w\d): /.exec(what)?.[1] ?? '');
+    const wrong = isLinearizable(this.history.filter((one) => !isUnseen(one)))
+      ? revived[0]
+      : 'the row is not linearizable';
     const lines = this.history
       .toSorted((one, other) => one.start - other.start)
-      .map(({ what, start, end }) => `\n    ${start.toFixed(2)} to ${end.toFixed(2)} ${what}`);
-    return [...revived, `the row is not linearizable:${lines.join('')}`];
+      .map(
+        ({ what, start, end }) => `
+    ${start.toFixed(2)} to ${end.toFixed(2)} ${what}`,
+      );
+    return wrong === undefined ? [] : [`${wrong}:${lines.join('')}`];
   }
 
   async any(member: Member, name: string): Promise<void> {
@@ -82,7 +91,10 @@ export class RowClients {
   private overwrite(member: Member, run: Run<WriteOutcome>, text?: string): Promise<boolean> {
     const set = () => text;
     const done = ({ previous }: WriteOutcome) => {
-      if (previous !== undefined) this.freedMs.set(textOf(previous), this.mesh.time.monotonicMs());
+      // Release 0.7 names the value itself if a reader has written it back, and keeps its blobs.
+      const isKept = member.release !== workingTree && textOf(previous) === text;
+      if (previous !== undefined && !isKept)
+        this.freedMs.set(textOf(previous), this.mesh.time.monotonicMs());
       return [`over ${textOf(previous)}`, set] as const;
     };
     return this.record(member, `set ${text}`, run, done, set);
@@ -93,8 +105,11 @@ export class RowClients {
       next(textOf(row)) === textOf(row) ? 'keep' : rowOf(next(textOf(row)));
     const run: Run<State> = async (ref, how) =>
       textOf((await member.life.cluster.tables.update(ref, change, how)).previous);
-    const done = (seen: State) =>
-      [`${seen} to ${next(seen)}`, expecting(seen, next(seen))] as const;
+    const startMs = this.mesh.time.monotonicMs();
+    const done = (seen: State) => {
+      this.reads.push({ text: seen, startMs });
+      return [`${seen} to ${next(seen)}`, expecting(seen, next(seen))] as const;
+    };
     return this.record(member, `update ${name}`, run, done, next);
   }
 

@@ -69,7 +69,8 @@ class Round implements Mesh {
   async run(): Promise<void> {
     const { clients, members, trace } = this;
     const steps = anyOf([[], [], [changeRing], [moveRow], [changeRing, moveRow]], this.random);
-    trace.note(`a ${this.weather} round with ${steps.map(({ name }) => name)}`);
+    const older = members.flatMap(({ id, release }) => (release === workingTree ? [] : `m${id}`));
+    trace.note(`a ${this.weather} round with [${steps.map(({ name }) => name)}], older [${older}]`);
     const operate = async () => {
       await this.time.sleep(this.random.unit() * 30);
       for (const step of steps) await step(this, clients);
