@@ -101,7 +101,7 @@ export const clusterSettings = declareSettings({
   },
   writeAttemptsMax: {
     type: 'integer',
-    default: 8,
+    default: 16,
     min: 1,
     max: 100,
     about: 'Maximum attempts of an unconditional write that conflicts with newer versions.',
