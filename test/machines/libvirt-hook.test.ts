@@ -2,7 +2,7 @@
  * A guest of real libvirt commits to SQLite on two volumes, while it moves between two hosts with
  * the hook: it is killed, migrated, failed over and brought back. The tests run in order.
  */
-// @covers cli/commands/volume/libvirt common/mounts common/volume-client core/volume/exports block-gateway/nbd
+// @covers cli/commands/volume/libvirt common/mounts common/volume-client block-gateway/nbd
 // @needs root namespaces procps nftables servers guest sqlite3 libvirt libvirt-daemon libvirt-daemon-driver-qemu
 import * as fs from 'node:fs';
 import { join } from 'node:path';
