@@ -51,7 +51,15 @@ export class Hosts {
   async step(): Promise<void> {
     const { cloud, current: guest } = this;
     if (guest === undefined) return;
-    const kind = cloud.some(['stop', 'crash', 'cut off', 'cut off', 'migrate', 'restore'] as const);
+    const kind = cloud.some([
+      'stop',
+      'stop',
+      'crash',
+      'cut off',
+      'cut off',
+      'migrate',
+      'restore',
+    ] as const);
     const other = cloud.some(hosts.filter((one) => one !== guest.host));
     cloud.note(`the guest on ${guest.host}: ${kind}`);
     if (kind === 'migrate' && guest.host !== 'plain' && other !== 'plain')
@@ -61,7 +69,7 @@ export class Hosts {
     if (kind === 'cut off') this.cutOff(guest);
     else if (kind === 'crash') this.kill(guest);
     else if (kind === 'restore') await this.restore();
-    else await this.stop(guest);
+    else await this.stop(guest).then(() => this.leaveUnused());
     await (kind === 'cut off' ? this.start(other, guest.host) : this.start(cloud.some(hosts)));
   }
 
@@ -143,7 +151,7 @@ export class Hosts {
     const watch = (ms: number) =>
       time.after(ms, () => {
         disk.cut();
-        if (!guest.isStopped) timer = watch(2 * ms);
+        if (!guest.isStopped) timer = watch(guest.isFormer ? 2000 : 2 * ms);
       });
     let timer = watch(8000);
     await disk.write(0, stamped(stamp, 0, 1));
@@ -173,7 +181,7 @@ export class Hosts {
     const { time, random } = this.cloud;
     guest.isCutOff = true;
     if (random.below(2) === 0) guest.disk.abandon(true);
-    time.after(random.unit() * 60_000, () => {
+    time.after(random.unit() ** 2 * 60_000, () => {
       guest.isCutOff = false;
     });
     this.current = undefined;
@@ -204,6 +212,11 @@ export class Hosts {
       await volumes.restore({ id, name: 'v', project: 'p', record, store, isOriginal: true });
     });
     for (const guest of this.guests.values()) guest.isFormer = true;
-    await cloud.time.sleep(cloud.random.unit() * 20_000);
+    await this.leaveUnused();
+  }
+
+  /** Only its fence then stops a former holder. */
+  private leaveUnused(): Promise<void> {
+    return this.cloud.time.sleep(this.cloud.random.unit() * 20_000);
   }
 }

@@ -95,11 +95,11 @@ const planted: readonly Bug[] = [
   {
     name: 'a restore fences no export',
     file: 'block-gateway/volumes/backups/restore.ts',
-    from: 'await invalidateHolding({ tables }, id, writable);',
-    to: '',
+    from: 'if (writable.length > 0)',
+    to: 'if (false)',
   },
   {
-    name: 'a release leaves an export fenced',
+    name: 'an export stays fenced after its release',
     file: 'block-gateway/volumes/holder/holdings.ts',
     from: '(one) => !isUnfenced(one)',
     to: '() => true',
