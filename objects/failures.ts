@@ -77,7 +77,7 @@ export type ClusterFailureCode = (typeof clusterFailureCodes)[number];
 
 /**
  * True if the row was definitely not written, so its blobs may be deleted. After any other failure,
- * above all `update-contended`, a replica may hold the row and it may still win.
+ * a replica may hold the row and it may still win.
  */
 export function isRefusal(error: unknown): boolean {
   if (!isFailure(error)) return false;

@@ -112,7 +112,9 @@ async function writeOnly(
     request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
   const write = isConditional ? { ...request, isConditional } : request;
   const outcome = await replaceUnversioned(context, write, ref, (live) => {
-    if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
+    // An earlier attempt of this completion has met the conditions.
+    const isOwn = request.isRepeat === true && live?.uploadId === row.uploadId;
+    if (request.conditions !== undefined && !isOwn) checkConditions(request.conditions, live?.info);
     return value;
   });
   return { info: row.info, replaced: discardReplaced(context, request, outcome, row) };

@@ -149,3 +149,14 @@ test('a retry keeps its data however short the deletion delay is', async () => {
   expect(await world.run(complete(1))).toBe('fine');
   expect(await foundLater()).toBe('one');
 });
+
+test('a conditional retry is not refused for the object of its own earlier attempt', async () => {
+  // The earlier row surfaces only after the retry has looked for it.
+  beforeWrite = async () => {
+    away(0);
+    await front().objects.get(at).then(readAll);
+  };
+  const request = { ...at, parts: [{ number: 1, etag: etags[0] ?? '' }] };
+  const retry = front().uploads.complete({ ...request, conditions: { ifNoneMatch: ['*'] } });
+  expect(await world.run(codeOf(retry))).toBe('fine');
+});
