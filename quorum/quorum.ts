@@ -105,8 +105,8 @@ export class Quorum<T> {
     return this.failures.every(isOfFullDevice);
   }
 
-  get lacksSpace(): boolean {
-    return this.failures.some(isOfFullDevice);
+  get fullDevices(): number {
+    return this.failures.filter(isOfFullDevice).length;
   }
 
   verdict(): Verdict {

@@ -67,6 +67,8 @@ export interface RowLookup {
 
 /** An attempt of a write whose outcome is not known yet. It may still become visible. */
 export interface OpenAttempt {
+  /** The shard that the attempt was sent to. */
+  readonly partition: string;
   readonly version: Version;
   readonly deletes: boolean;
   /** The row that the attempt replaces, which only a conditional attempt knows. */

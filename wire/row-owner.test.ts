@@ -14,7 +14,7 @@ test.each<AttemptOutcome>([
   { outcome: 'written', previous: undefined, isPreviousUnknown: true },
   { outcome: 'replaced' },
   { outcome: 'refused', by: { ...at(7), epoch: 2 } },
-  { outcome: 'open' },
+  { outcome: 'open', lacksSpace: true },
   { outcome: 'open', acceptedBy: [0, 300] },
 ])('an attempt reaches the owner, and its outcome the writer: %j', async (outcome) => {
   const attempt = { ...writeOf('a', at(5)), source: at(5), expected: at(0, 0), hasLost: true };

@@ -14,8 +14,9 @@ export interface RowAttempt extends RowWrite {
  * - `replaced`: the attempt was never stored, and counts as written just before a concurrent one.
  * - `refused`: no replica has accepted the attempt. The row has another version than the expected
  *   one, or `by` is newer than the attempt.
- * - `open`: a minority may have accepted the attempt. If the others had no space or a higher fence,
- *   `acceptedBy` lists the devices that are known to have accepted it.
+ * - `open`: a minority may have accepted the attempt. If another replica had a higher fence,
+ *   `acceptedBy` lists those that are known to have accepted it. With `lacksSpace`, too many
+ *   replicas are full for any attempt to succeed.
  */
 export type AttemptOutcome =
   | {
@@ -25,7 +26,11 @@ export type AttemptOutcome =
     }
   | { readonly outcome: 'replaced' }
   | { readonly outcome: 'refused'; readonly by: Version }
-  | { readonly outcome: 'open'; readonly acceptedBy?: readonly number[] };
+  | {
+      readonly outcome: 'open';
+      readonly acceptedBy?: readonly number[];
+      readonly lacksSpace?: true;
+    };
 
 export interface RowOwnerService {
   /** Runs the attempts of a row one at a time. */

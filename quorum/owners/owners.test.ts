@@ -5,6 +5,7 @@ import { withCode } from '#common/testing/failures';
 import type { RowChange } from '../tables.ts';
 import { connectionLost, TestMembers } from '../testing/members.ts';
 import { rowOf } from '../testing/scripted-replicas.ts';
+import { thrownBy } from '../testing/world.ts';
 
 const ref = { table: 't', partition: 'p', sort: 'a' };
 const raise: RowChange = (row) => ({ ...rowOf(''), bytes: (row?.bytes ?? 0) + 1 });
@@ -84,6 +85,34 @@ test('values that wait together share one accept', async () => {
   const outcomes = await race(12, 1, (at) => tables(0).put(ref, rowOf(`${at}`)));
   expect(world.device(0).calls.get('acceptRow')).toBe(2);
   expect(outcomes.filter(({ isReplaced }) => isReplaced)).toHaveLength(10);
+});
+
+test('a burst of all members for one bucket is no more refused than without owners', async () => {
+  const { tables, race, delay } = start();
+  delay(0);
+  const outcomes = await race(1500, 1, (at) =>
+    tables(at).put({ ...ref, sort: `${at}` }, rowOf('')),
+  );
+  expect(outcomes).toHaveLength(1500);
+});
+
+test('an owner turns away the attempts beyond its share, and their writers run them', async () => {
+  const world = new TestMembers({ settings: { inFlightMax: 16 } });
+  for (const { faults } of world.devices) faults.delayMsMax = 2;
+  const put = (at: number) =>
+    world.member(1 + (at % 2)).tables.put({ ...ref, sort: `${at}` }, rowOf(''));
+  await world.run(Promise.all(Array.from({ length: 24 }, (_, at) => put(at))));
+  expect(world.device(0).calls.get('prepareRow')).toBeUndefined();
+});
+
+test('without a quorum, all writers of a row fail within one timeout', async () => {
+  const { world, tables } = start();
+  for (const at of [1, 2]) world.device(at).faults.hanging = true;
+  const writes = Array.from({ length: 16 }, (_, at) =>
+    thrownBy(at % 2 === 0 ? tables(0).delete(ref) : tables(0).put(ref, rowOf(''))),
+  );
+  expect(await world.run(Promise.all(writes))).toEqual(writes.map(() => withCode('no-quorum')));
+  expect(world.clock.monotonicMs()).toBeLessThan(6000);
 });
 
 test('a distant writer is not starved by one on the owner', async () => {
@@ -191,6 +220,22 @@ describe('an attempt goes', () => {
     change(world);
     await world.run(tables(2).put(ref, rowOf('one')));
     expect(world.hops).toEqual([1]);
+  });
+
+  test('to a distant owner once the writer has met a rival', async () => {
+    const { world, tables } = start();
+    for (const contact of world.contacts) contact.roundTripMs = 50;
+    await world.run(tables(0).put(ref, rowOf('from a clock that is ahead')));
+    for (const sort of ['a', 'a', 'b']) await world.run(tables(2).put({ ...ref, sort }, rowOf('')));
+    expect(world.hops).toEqual([0, 0]);
+  });
+
+  test('by compare-and-set after the loss of an owner that was not the first primary', async () => {
+    const { world, tables } = start();
+    world.owning.delete(0);
+    world.kill(1);
+    await world.run(tables(2).put(ref, rowOf('one')));
+    expect(world.device(2).calls.get('prepareRow')).toBe(1);
   });
 
   test("nowhere else after a refusal of the owner's replicas", async () => {

@@ -16,19 +16,25 @@ import {
 import type { Core } from '../core.ts';
 import { isReply, type Replica } from '../replica.ts';
 import { BodyReaders } from '../rows/body-readers.ts';
+import { nameOf } from '../rows/row-key.ts';
 
 export interface RemoteOwner {
   readonly replica: Replica;
   readonly service: RowOwnerService;
 }
 
-/** The owner did not answer, so the writer's further attempts go to the next primary. */
+/** The owner did not run the attempt to its end, so the writer's further attempts go to the next primary. */
 export type LostOutcome = AttemptOutcome & { readonly isOwnerLost?: true };
 
 /** From this round trip on, the hop would delay every write by more than rare conflicts do. */
 const distantMsMin = 10;
 /** The writers that lost their replies with an owner have learned their outcomes by then. */
 const takeoverUs = 10_000_000;
+const contendedRows = { max: 1000, forMs: 10_000 };
+/** Far below a connection's limits, since the owner's own calls need the same connections. */
+const hopsMax = 64;
+
+const isDistant = ({ distanceMs }: Replica): boolean => distanceMs >= distantMsMin;
 
 const unsent: LostOutcome = { outcome: 'refused', by: noVersion, isOwnerLost: true };
 const unanswered: LostOutcome = { outcome: 'open', isOwnerLost: true };
@@ -39,36 +45,59 @@ export class RemoteOwners {
   private readonly probes = new Map<number, Promise<boolean>>();
   /** The devices whose probe is late. */
   private readonly overdue = new Set<number>();
+  /** The attempts in flight, by device. */
+  private readonly hops = new Map<number, number>();
+  /** Until when each of these rows goes to its owner however far away that is. */
+  private readonly contended = new Map<string, number>();
 
   constructor(core: Core) {
     this.core = core;
   }
 
   /** Undefined if this process is to run the attempt. */
-  find({ hash }: RowKey, lost: readonly number[]): RemoteOwner | undefined {
-    for (const replica of this.core.ownersOf(hash)) {
-      if (replica.isDown) continue;
-      if (!replica.isRemote) return undefined;
-      const { rowOwner: service, device, distanceMs } = replica;
-      const isUsable = distanceMs < distantMsMin && !this.overdue.has(device);
-      if (service !== undefined && isUsable && !lost.includes(device)) return { replica, service };
-    }
-    return undefined;
+  find(key: RowKey, lost: readonly number[]): RemoteOwner | undefined {
+    const replica = this.core
+      .ownersOf(key.hash)
+      .find((one) => !lost.includes(one.device) && this.mayOwn(one, key));
+    const service = replica?.rowOwner;
+    if (replica === undefined || service === undefined) return undefined;
+    return (this.hops.get(replica.device) ?? 0) < hopsMax ? { replica, service } : undefined;
   }
 
-  /** Whether the row's first primary has just fallen silent, and may have left attempts open. */
-  isTakenOver({ hash }: RowKey): boolean {
-    const first = this.core.ownersOf(hash)[0];
-    if (first?.isRemote !== true) return false;
-    if (this.overdue.has(first.device)) return true;
-    return first.isSilent && this.core.clock.nowUs() - first.contactSinceUs < takeoverUs;
+  /** Whether a primary ahead of the owner has just fallen silent, and may have left attempts open. */
+  isTakenOver(key: RowKey): boolean {
+    for (const replica of this.core.ownersOf(key.hash)) {
+      if (this.mayOwn(replica, key)) return false;
+      if (this.overdue.has(replica.device)) return true;
+      if (replica.isSilent && this.core.clock.nowUs() - replica.contactSinceUs < takeoverUs)
+        return true;
+    }
+    return false;
+  }
+
+  /** Notes that another writer has got in the way of an attempt. */
+  noteRival(key: RowKey): void {
+    if (!this.core.ownersOf(key.hash).some(isDistant)) return;
+    if (this.contended.size >= contendedRows.max) this.contended.clear();
+    this.contended.set(nameOf(key), this.core.clock.monotonicMs() + contendedRows.forMs);
+  }
+
+  private mayOwn(replica: Replica, key: RowKey): boolean {
+    if (replica.isDown) return false;
+    if (!replica.isRemote) return true;
+    if (replica.rowOwner === undefined || this.overdue.has(replica.device)) return false;
+    if (!isDistant(replica)) return true;
+    return this.core.clock.monotonicMs() < (this.contended.get(nameOf(key)) ?? -Infinity);
   }
 
   /** Waits while the owner's machine answers probes, and at most for the call's timeout. */
   send({ replica, service }: RemoteOwner, attempt: RowAttempt): Promise<LostOutcome> {
     const { clock, settings } = this.core;
     const readers = isLent(attempt.body) ? new BodyReaders(attempt.body) : undefined;
+    const count = (more: number) =>
+      this.hops.set(replica.device, (this.hops.get(replica.device) ?? 0) + more);
     const call = service.writeRow(attempt);
+    count(1);
     void readers?.track(call);
     readers?.end();
     return new Promise((resolve, reject) => {
@@ -81,6 +110,7 @@ export class RemoteOwners {
       let timer = watch();
       const end = () => {
         isOver = true;
+        count(-1);
         timer.cancel();
       };
       call.then(
@@ -90,9 +120,11 @@ export class RemoteOwners {
         },
         (error: unknown) => {
           end();
-          // The replicas would give this process the same answer.
-          if (isReply(error)) reject(error);
-          else resolve(isFailure(error) && error.code === 'node-unreachable' ? unsent : unanswered);
+          const code = isFailure(error) ? error.code : '';
+          if (code === 'node-unreachable' || code === 'owner-busy') resolve(unsent);
+          // The replicas would give this process the same answer. The owner's queues are its own.
+          else if (isReply(error) && code !== 'too-many-waiting') reject(error);
+          else resolve(unanswered);
         },
       );
     });

@@ -8,7 +8,7 @@
  * - A writer that loses twice has the row reserved for its next attempt. Otherwise a distant writer
  *   could lose against a near one for ever.
  */
-import { Failure, InFlightMap, type Timer } from '#common';
+import { Failure, InFlightMap, isFailure, type Timer } from '#common';
 import {
   type AttemptOutcome,
   compareVersions,
@@ -95,6 +95,8 @@ export class RowOwner implements RowOwnerService {
           row.isRunning = false;
           first.reject(error);
           row.waiting.unshift(...group.slice(1));
+          // Each of the others would wait for the same devices in turn.
+          if (isWithoutQuorum(error)) for (const { reject } of row.waiting.splice(0)) reject(error);
           this.advance(row);
         },
       );
@@ -145,6 +147,9 @@ const isPlainValue = ({ expected, deleted }: RowAttempt): boolean =>
 
 const isOutdated = ({ version, expected = version }: RowAttempt, last: Version): boolean =>
   compareVersions(expected, last) < 0;
+
+const isWithoutQuorum = (error: unknown): boolean =>
+  isFailure(error) && error.code === 'no-quorum' && error.cause instanceof AggregateError;
 
 function tooManyWaiting({ key }: RowAttempt): Failure {
   const message = 'Too many writes of one row are waiting. Retry later';

@@ -95,7 +95,8 @@ async function swap(
   }
   // The writer's next read might miss a row on a minority, and expect the same version again. The
   // rewrite takes a ballot of its own, because the attempt's version must never name another value.
-  if (!promised.settled && compareVersions(present, expected) > 0) await register.settle(key);
+  if (!promised.settled && compareVersions(present, expected) > 0)
+    await register.settle(key, attempt.frees === true || attempt.deleted);
   return { outcome: 'refused', by: version };
 }
 
@@ -113,6 +114,7 @@ function withoutMajority({ verdict, quorum }: AcceptResult): AttemptOutcome {
     if (isFenced || newestRefusal === undefined) throw quorumFailure('write', failures);
     return { outcome: 'refused', by: newestRefusal };
   }
-  if (!isFenced && !quorum.lacksSpace) return { outcome: 'open' };
-  return { outcome: 'open', acceptedBy: answers.map(({ device }) => device) };
+  if (isFenced) return { outcome: 'open', acceptedBy: answers.map(({ device }) => device) };
+  const isBlocked = quorum.fullDevices >= quorum.thresholds.blocking;
+  return isBlocked ? { outcome: 'open', lacksSpace: true } : { outcome: 'open' };
 }

@@ -47,12 +47,14 @@ export async function closeAttempt(
   } catch (error) {
     if (isRowFenced(error)) throw new InterruptedWrite(open);
     if (!isFailure(error) || error.kind === 'bug') throw error;
-    const message = 'The outcome of the write is unknown. Read the current state before retrying';
-    throw new Failure('unreachable', 'no-quorum', message, {
-      facts: { what: 'write', table: key.table },
-      cause: error,
-    });
+    throw unknownOutcome(key, 'Too few of its devices agree on it', error);
   }
+}
+
+export function unknownOutcome({ table }: RowKey, why: string, cause?: unknown): Failure {
+  const message = `The outcome of the write is unknown. ${why}. Read the current state before retrying`;
+  const facts = { what: 'write', table };
+  return new Failure('unreachable', 'no-quorum', message, { facts, cause });
 }
 
 async function inquire(
@@ -80,23 +82,34 @@ async function inquire(
   }
 }
 
-/** Step 1. A read might complete an attempt that most replicas had refused for a fence or space. */
+/** Step 1. A read might complete an attempt that most replicas had refused for a fence. */
 async function seal(
   { core, reader, register }: OpenAttemptParts,
   key: RowKey,
   { version, acceptedBy }: OpenAttempt,
 ): Promise<Version> {
-  for (let round = 0; round < core.settings.updateAttemptsMax; round++) {
+  const patientUntilMs = core.clock.monotonicMs() + core.settings.rowTimeoutMs;
+  for (let round = 0, losses = 0; losses < core.settings.updateAttemptsMax; round++) {
     if (round > 0) await register.retrying(round);
-    if (acceptedBy === undefined || round > 0) {
-      const read = (await reader.read(key, false))?.version;
+    try {
+      const isReadFirst = acceptedBy === undefined || round > 0;
+      const read = isReadFirst ? (await reader.read(key, false))?.version : undefined;
       if (read !== undefined && compareVersions(read, version) >= 0) return read;
+      const reached = await register.reach(key, version, acceptedBy);
+      if (reached !== undefined) return reached;
+      losses += 1;
+    } catch (error) {
+      if (!isOverload(error) || core.clock.monotonicMs() > patientUntilMs) throw error;
     }
-    const reached = await register.reach(key, version, acceptedBy);
-    if (reached !== undefined) return reached;
   }
   throw contended(key);
 }
+
+/** A full queue empties within moments, and is no reason to leave an outcome unknown. */
+const isOverload = (error: unknown): boolean =>
+  isFailure(error) &&
+  (error.code === 'too-many-waiting' ||
+    (error.cause instanceof AggregateError && error.cause.errors.some(isOverload)));
 
 /** Step 2. A device that fails gives no testimony, unless it reports a higher fence. */
 function askPrimaries(

@@ -10,6 +10,7 @@ import {
   type Version,
 } from '#wire';
 import type { Core } from '../core.ts';
+import { offeredOwner } from '../owners/offered-owner.ts';
 import { RowOwner } from '../owners/row-owner.ts';
 import { moveRows } from '../spread/move-rows.ts';
 import { type MovingRowKeys, RowMover } from '../spread/row-mover.ts';
@@ -73,7 +74,9 @@ export class ReplicatedTables implements Tables {
       writeRow: (attempt) => owner.writeRow(attempt),
     };
     const rows = threads === undefined ? own : inSliceWorkers(own, threads);
-    [this.repair, this.register, this.rows, this.owner] = [repair, register, rows, rows];
+    [this.repair, this.register, this.rows] = [repair, register, rows];
+    // All workers may pass their attempts to the same one.
+    this.owner = offeredOwner(rows, () => core.settings.inFlightMax / 4 / (threads?.running ?? 1));
     const parts = { core, register, reader, repair };
     this.writer = new RowWriter({ ...parts, owner: rows, read: rows.readRow });
     this.scan = new QuorumScan(core, reader, repair);

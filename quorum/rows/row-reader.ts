@@ -159,7 +159,7 @@ export class RowReader {
     if (verdict !== 'indeterminate') return 'again';
     const agreed = agreedOf(seen, quorum.thresholds.majority);
     if (agreed !== undefined) return this.complete(key, body, agreed);
-    if (quorum.lacksSpace && !frees)
+    if (quorum.fullDevices > 0 && !frees)
       return this.writeBack(key, body, { seen, primaries, frees: true });
     throw quorumFailure('read', quorum.failures.concat(seen.failures));
   }

@@ -50,16 +50,17 @@ export class RowRegister {
     this.core = core;
   }
 
-  /** Gets the newest row onto a majority. A read waits for this, so it may use the reserve. */
-  async settle(key: RowKey): Promise<Row | undefined> {
+  /** Gets the newest row onto a majority. A read that waits for this may use the reserve. */
+  async settle(key: RowKey, frees = true): Promise<Row | undefined> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
       const promised = await this.prepareNext(key);
       if (promised === undefined) continue;
       const { present, settled, ballot } = promised;
       if (present === undefined || settled) return present;
-      const { verdict } = await this.rewrite(key, promised, true);
+      const { verdict, quorum } = await this.rewrite(key, promised, frees);
       if (verdict === 'enough') return { ...present, version: rewriteVersion(present, ballot) };
+      if (!frees) checkSpace(quorum);
     }
     // A reader set no condition, so it gets no conflict.
     const message = "No quorum agreed on the row's current value. Retry the request";

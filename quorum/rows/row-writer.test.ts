@@ -1,5 +1,5 @@
 /** Each branch of a write, with a script for the replies. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { referenceFenceScope, sameVersion } from '#wire';
@@ -159,7 +159,37 @@ describe('an update', () => {
     await expect((await start({ accepts: 'fff' })).update(write)).rejects.toThrow(
       withCode('device-full'),
     );
-    expect((await (await start({ accepts: '.ff' })).update(write)).changed).toBe(true);
+  });
+
+  test('that most devices have no space for takes nothing from their reserve', async () => {
+    const { world, update } = await start();
+    for (const at of [1, 2]) world.device(at).memory.setState('full');
+    const accepts = [1, 2].map((at) => vi.spyOn(world.device(at).memory, 'acceptRow'));
+    const grow = () => update(() => rowOf('new'.repeat(100)));
+    await expect(grow()).rejects.toThrow(withCode('no-quorum', 'devices are full'));
+    await expect(grow()).rejects.toThrow(withCode('device-full'));
+    expect(accepts.flatMap(({ mock }) => mock.calls).some(([row]) => row.frees)).toBe(false);
+    expect((await update(() => 'delete')).changed).toBe(true);
+  });
+
+  test('outlasts a full queue while it looks for its outcome', async () => {
+    const { world, update } = await start({ accepts: 'lll' });
+    world.script('readRow', '... bbb bbb');
+    expect((await update(write)).previous?.meta.toString()).toBe('old');
+  });
+
+  test('is resumed in the new shard if it has followed a marker there', async () => {
+    const { world, update } = await start({ holders: [], accepts: 'lll' });
+    await world.hold(all, undefined, movedBallot(old));
+    const moving = { ...key, passage: { to: 'next', step: 'detect', epoch: 1 } } as const;
+    const create: RowChange = (row) => {
+      world.script('readRow', 'ddd ddd');
+      return row === undefined ? rowOf('new') : 'keep';
+    };
+    const error = await thrownBy(update(create, {}, moving));
+    const resume = error instanceof InterruptedWrite ? error.attempt : expect.unreachable();
+    world.script('readRow', '');
+    expect((await update(create, { resume }, moving)).changed).toBe(true);
   });
 
   test('reports an unknown outcome as a missing quorum, and never as a conflict', async () => {

@@ -35,7 +35,7 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
-import { closeAttempt, type OpenAttemptParts } from './open-attempts.ts';
+import { closeAttempt, type OpenAttemptParts, unknownOutcome } from './open-attempts.ts';
 import {
   liveRow,
   nameOf,
@@ -216,14 +216,24 @@ export class RowWriter {
     const reply = await (remote ? this.owners.send(remote, attempt) : owner.writeRow(attempt));
     if (remote !== undefined && 'isOwnerLost' in reply)
       progress.lostOwners.push(remote.replica.device);
+    if (reply.outcome !== 'written' || reply.isPreviousUnknown === true) this.owners.noteRival(key);
     if (reply.outcome === 'refused') {
       core.versions.observe(key, reply.by);
       progress.epoch = Math.max(progress.epoch, epochOf(reply.by));
       return undefined;
     }
     if (reply.outcome !== 'open') return { version, reply };
+    // Closing the attempt would take space from the reserve, which deletions need.
+    if (reply.lacksSpace) throw unknownOutcome(key, 'Too many of its devices are full');
     const chosen = await closeAttempt(this.parts, key, {
-      ...{ version, placement, startedMs, acceptedBy: reply.acceptedBy, isClosed: false },
+      ...{
+        partition: key.partition,
+        version,
+        placement,
+        startedMs,
+        acceptedBy: reply.acceptedBy,
+        isClosed: false,
+      },
       ...{ deletes: attempt.deleted, previous: expected === undefined ? 'unknown' : previous },
     });
     return chosen && { version: chosen, reply };

@@ -26,6 +26,7 @@ import {
 } from '../rows/row-register.ts';
 import { overtaken, type RowWriter } from '../rows/row-writer.ts';
 import type {
+  OpenAttempt,
   RowChange,
   RowMoveStep,
   RowValue,
@@ -80,7 +81,7 @@ export class RowMover {
     // A row moves before it is deleted, so its copy is part of the deletion.
     const frees = value === undefined || options?.frees === true;
     const { writer } = this.parts;
-    const written = await this.unlessMoved(way, () =>
+    const written = await this.unlessMoved(way, options?.resume, () =>
       writer.writeAfterReading(way.from, value, { ...options, frees }),
     );
     if (written !== undefined) return written;
@@ -96,7 +97,9 @@ export class RowMover {
     options: UpdateOptions,
   ): Promise<UpdateOutcome> {
     const { writer } = this.parts;
-    const done = await this.unlessMoved(way, () => writer.update(way.from, change, options));
+    const done = await this.unlessMoved(way, options.resume, () =>
+      writer.update(way.from, change, options),
+    );
     if (done !== undefined) return done;
     await this.leave(way, options.frees === true);
     return writer.update(way.to, change, options);
@@ -146,8 +149,13 @@ export class RowMover {
   /**
    * In the step `detect`, runs `work` on the old shard. Undefined if the row has moved after all.
    */
-  private async unlessMoved<T>(way: MovingRowKeys, work: () => Promise<T>): Promise<T | undefined> {
-    if (way.step !== 'detect') return undefined;
+  private async unlessMoved<T>(
+    way: MovingRowKeys,
+    resumed: OpenAttempt | undefined,
+    work: () => Promise<T>,
+  ): Promise<T | undefined> {
+    // The old shard knows nothing of an attempt that has followed the marker.
+    if (way.step !== 'detect' || resumed?.partition === way.to.partition) return undefined;
     try {
       return await work();
     } catch (error) {

@@ -69,6 +69,7 @@ export class ScriptedReplicas extends TestReplicas {
    *   s  takes a millisecond  h  hangs                r  the device begins a refill first
    *   f  the device is full   c  the data is corrupt  d  is denied by a row fence
    *   p  a rival prepares `key` first                 w  a rival writes `key` first
+   *   b  finds the queue full
    */
   script(method: string, words: string): this {
     this.scripts.set(method, words.split(' '));
@@ -106,6 +107,7 @@ export class ScriptedReplicas extends TestReplicas {
     const rival = { timeUs: this.clock.nowUs() + 5_000_000 * (call + 1), coordinator: 9 };
     if (letter === 'x') throw lost();
     if (letter === 'f') throw new Failure('busy', 'device-full', 'The device is full');
+    if (letter === 'b') throw new Failure('busy', 'too-many-waiting', 'The queue is full');
     if (letter === 'c') throw new Failure('corrupt', 'row-corrupt', 'The row is corrupt');
     if (letter === 'd') throw new Failure('denied', 'row-fenced', 'The request was fenced');
     if (letter === 'h') await new Promise(() => undefined);

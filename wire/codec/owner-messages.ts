@@ -18,7 +18,10 @@ export function writeAttemptOutcome(to: Encoder, reply: AttemptOutcome): void {
     to.bool(3, reply.isPreviousUnknown === true);
   }
   if (reply.outcome === 'refused') writeVersionField(to, 4, reply.by);
-  if (reply.outcome === 'open') for (const device of reply.acceptedBy ?? []) to.element(5, device);
+  if (reply.outcome === 'open') {
+    for (const device of reply.acceptedBy ?? []) to.element(5, device);
+    to.bool(6, reply.lacksSpace === true);
+  }
   to.end(start);
 }
 
@@ -26,6 +29,7 @@ export function readAttemptOutcome(from: Decoder): AttemptOutcome {
   let outcome: AttemptOutcome['outcome'] | undefined;
   let previous: Row | undefined;
   let isPreviousUnknown = false;
+  let lacksSpace = false;
   let by = noVersion;
   let acceptedBy: number[] | undefined;
   for (let field = from.field(); field !== 0; field = from.field()) {
@@ -34,10 +38,12 @@ export function readAttemptOutcome(from: Decoder): AttemptOutcome {
     else if (field === 3) isPreviousUnknown = from.bool();
     else if (field === 4) by = readVersionField(from.message());
     else if (field === 5) acceptedBy = [...(acceptedBy ?? []), ...from.uints()];
+    else if (field === 6) lacksSpace = from.bool();
     else from.skip();
   }
   if (outcome === undefined) throw badMessage('an unknown outcome of a write');
   if (outcome === 'written') return { outcome, previous, isPreviousUnknown };
   if (outcome === 'refused') return { outcome, by };
-  return outcome === 'open' && acceptedBy ? { outcome, acceptedBy } : { outcome };
+  if (outcome === 'replaced') return { outcome };
+  return { outcome, ...(acceptedBy && { acceptedBy }), ...(lacksSpace && { lacksSpace }) };
 }

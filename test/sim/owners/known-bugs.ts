@@ -26,8 +26,8 @@ const bugs: readonly Bug[] = [
   {
     name: 'a lost reply counts as a refusal',
     file: 'quorum/owners/remote-owners.ts',
-    from: "error.code === 'node-unreachable' ? unsent : unanswered",
-    to: 'true ? unsent : unanswered',
+    from: 'else resolve(unanswered);',
+    to: 'else resolve(unsent);',
   },
   {
     name: 'a rewrite gets an ID of its own',
