@@ -52,6 +52,7 @@ interface KeyUseRecord {
 /** What the data plane knows about access keys. */
 export interface S3Keys {
   isIamKey(accessKey: string): Promise<boolean>;
+  noteUse(name: string, atMs: number): Promise<void>;
   findLastUseMs(accessKey: string, createdMs: number): Promise<number | undefined>;
   listUses(page: {
     readonly after: string;

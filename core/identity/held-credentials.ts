@@ -1,4 +1,5 @@
 /** Lists and hands over the credentials that identity stores, and checks those of the services. */
+
 import { Failure } from '#common';
 import {
   type CredentialRecord,
@@ -10,6 +11,7 @@ import {
 import { findRows, updateRows } from '#core/state';
 import type { IdentityCore } from './core.ts';
 import { objectIn } from './json-object.ts';
+import { findLoginUseMs } from './login-uses.ts';
 import { findByAccessKey } from './resources/credentials/credentials.ts';
 import { describeKeys } from './resources/credentials/key-details.ts';
 import type { Resolver } from './rules/context.ts';
@@ -48,7 +50,11 @@ export class HeldCredentials {
     const own = 'userId' in filter ? { user_id: filter.userId } : { project_id: filter.projectId };
     const listed = await this.listKeys(own);
     const add = async (credential: Omit<ListedCredential, 'state'>) =>
-      listed.push({ ...credential, state: await this.check(credential.record, () => true) });
+      listed.push({
+        ...credential,
+        lastUsedAtMs: await findLoginUseMs(this.core, credential.id),
+        state: await this.check(credential.record, () => true),
+      });
     for (const row of await findRows(db, 'identity_application_credential', own)) {
       const { id, name, user_id: userId, project_id: projectId } = row;
       const record = { parent: { userId, projectId }, ...expiryOf(row) };

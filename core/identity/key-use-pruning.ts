@@ -2,8 +2,10 @@
  * Deletes the last-use records of access keys that no longer exist. Keys also end with their user
  * or project, and by changes in other regions, so the records are compared with the keys.
  */
+
 import { type RunningJob, type StepOutcome, startJob } from '#common';
 import type { IdentityCore, S3Keys } from './core.ts';
+import { isLoginUse } from './login-uses.ts';
 import { findByAccessKey } from './resources/credentials/credentials.ts';
 
 const pageMax = 100;
@@ -11,7 +13,7 @@ const pace = { restRatio: 20, idleMs: 3_600_000 };
 
 export function startKeyUsePruning(
   { db, clock, log }: Pick<IdentityCore, 'db' | 'clock' | 'log'>,
-  keys: Omit<S3Keys, 'findLastUseMs'>,
+  keys: Omit<S3Keys, 'findLastUseMs' | 'noteUse'>,
 ): RunningJob {
   const firstRoundMs = clock.monotonicMs() + pace.idleMs / 2;
   let after = '';
@@ -20,7 +22,8 @@ export function startKeyUsePruning(
     if (clock.monotonicMs() < firstRoundMs) return 'idle';
     const { entries, more } = await keys.listUses({ after, limit: pageMax });
     for (const use of entries) {
-      const isKeystoneKey = (await findByAccessKey(db, use.name)) !== undefined;
+      const isKeystoneKey =
+        (await findByAccessKey(db, use.name)) !== undefined || (await isLoginUse(db, use.name));
       if (!isKeystoneKey && !(await keys.isIamKey(use.name))) await keys.deleteUse(use);
       after = use.name;
     }

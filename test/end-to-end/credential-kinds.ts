@@ -45,13 +45,9 @@ export class CredentialMaker {
       const { credential } = await this.must(login, 'POST', path, { tenant_id: login.projectId });
       return this.key({ access_key: credential.access, secret_key: credential.secret });
     },
-    'iam-key': async ({ token }) => {
+    'iam-key': async (login) => {
       const UserName = this.name();
-      const iam = async (form: Record<string, string>) => {
-        const body = new URLSearchParams({ UserName, ...form });
-        const headers = { 'x-auth-token': token };
-        return (await fetch(this.info.endpoints.s3, { method: 'POST', headers, body })).text();
-      };
+      const iam = (form: Record<string, string>) => this.iam(login, { UserName, ...form });
       await iam({ Action: 'CreateUser' });
       const PolicyArn = 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess';
       await iam({ Action: 'AttachUserPolicy', PolicyArn });
@@ -132,6 +128,11 @@ export class CredentialMaker {
     const text = await answer.text();
     if (!answer.ok) throw new Error(`${request[1]} ${request[2]}: ${answer.status} ${text}`);
     return JSON.parse(text || '{}');
+  }
+
+  async iam({ token }: Login, form: Record<string, string>): Promise<string> {
+    const [headers, body] = [{ 'x-auth-token': token }, new URLSearchParams(form)];
+    return (await fetch(this.info.endpoints.s3, { method: 'POST', headers, body })).text();
   }
 
   /** An object named `a` in a new bucket. */

@@ -75,6 +75,13 @@ test("a secret is shown only to its holder, and an administrator's suspension ho
   await operator.call('user-key-suspend', { key: key.id });
   expect([await setType('ec2-suspended'), await setType('ec2')]).toEqual([403, 403]);
 
+  const ofIam = await maker.kinds['iam-key'](ann);
+  await operator.call('user-key-suspend', { key: ofIam.id });
+  const held = await operator.call('credential-list', { project: 'lab' });
+  const UserName = held.find((one) => one.id === ofIam.id)?.holder.id ?? '';
+  const form = { Action: 'UpdateAccessKey', UserName, AccessKeyId: ofIam.id, Status: 'Active' };
+  expect(await maker.iam(ann, form)).toContain('An administrator of the cloud has suspended');
+
   const { uri } = (await maker.must(ann, 'GET', `${path}/kvm`)).export.connection;
   const disk = await NbdClient.connect(uri);
   const said = await cloud.pileus(['user', 'disable', 'ann']);
@@ -201,6 +208,10 @@ test('a credential works exactly while its whole chain does, also after a restar
   for (let round = 0; round < 2; round++) {
     await createAll();
     await compare('creation');
+    await until(
+      () => operator.call('credential-list', { project: 'shop' }),
+      (listed) => new Set(listed.flatMap((one) => (one.last_used_at ? one.kind : []))).size === 6,
+    );
     const steps = [...revocations, ...others];
     while (steps.length > 0)
       for (const step of steps.splice(random.below(steps.length), 1)) await compare(await step());

@@ -7,11 +7,13 @@
  *
  * Every rejection is the same 401 and takes equally long, so it does not reveal what exists.
  */
+
 import { timingSafeEqual } from 'node:crypto';
 import { findRows } from '#core/state';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
 import { forbidden, forbiddenAction, identityFailure } from '../failures.ts';
+import { LoginUses } from '../login-uses.ts';
 import { factorRulesOf } from '../resources/actors/user-options.ts';
 import { consumeTrust } from '../resources/roles/trust-rows.ts';
 import { users } from '../resources/rows.ts';
@@ -94,10 +96,12 @@ export class Authenticator {
   private readonly core: IdentityCore;
   private readonly tokens: Tokens;
   private readonly passwords: PasswordAuthenticator;
+  private readonly uses: LoginUses;
 
   constructor(core: IdentityCore, tokens: Tokens, directories: Directories) {
     this.core = core;
     this.tokens = tokens;
+    this.uses = new LoginUses(core);
     this.passwords = new PasswordAuthenticator(core, directories);
   }
 
@@ -145,6 +149,7 @@ export class Authenticator {
         : ((await this.issueByFormerName(proven, requested)) ??
           (await this.issue(proven, requested)));
     if (issued === undefined) throw refused();
+    this.uses.note(issued.info);
     return issued;
   }
 

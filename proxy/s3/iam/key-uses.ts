@@ -30,6 +30,7 @@ export async function findKeyUse(
 export const keyUseCalls = (records: Records) => ({
   findLastUseMs: async (accessKey: string, createdMs: number) =>
     (await findKeyUse(records, accessKey, createdMs))?.atMs,
+  noteUse: (name: string, atMs: number) => records.put(recordOf(name), `${atMs} identity`),
   listUses: (page: { readonly after: string; readonly limit: number }) =>
     records.list(partition, page),
   deleteUse: ({ name, text }: { readonly name: string; readonly text: string }) =>
