@@ -153,7 +153,10 @@ async function describe(
     record,
     state: (await checkSigner(parts, account, signer)).state,
     lastUsedAtMs: await findLinkUseMs(parts.objects.records, fields.id, record.createdAtMs),
-    isKnownToProject: fields.kind === 'temporary-url-key' && signer?.record === undefined,
+    // Release 0.7 showed every key to all owners, and its records have no time.
+    isKnownToProject:
+      fields.kind === 'temporary-url-key' &&
+      (record.parent === undefined || record.createdAtMs === undefined),
   };
 }
 
