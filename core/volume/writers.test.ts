@@ -1,5 +1,8 @@
 /** What the database records about the users of a volume. */
+
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { updateRows } from '#core/state';
+import type { VolumeTables } from './tables.ts';
 import { lastingUsers, projects, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
 let cloud: VolumeCloud;
@@ -76,4 +79,20 @@ test('a writer that appears after the request stops the revert', async () => {
     'may only be idle',
   );
   expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
+});
+
+test('the creator that release 0.7 stored becomes the holder, once', async () => {
+  const { id, add } = await newVolume();
+  await add(201, { name: 'old' });
+  await cloud.engine.detach(id, 'old');
+  await cloud.engine.attach({ id: 'old', volume: id });
+  const db = cloud.state.db.$extendTables<VolumeTables>();
+  const holders = async (export_creator: string) => {
+    await updateRows(db, 'volume_attachment', { volume_id: id }, { export_creator });
+    await cloud.credentials.recordCreators();
+    return (await cloud.credentials.list({ volumeId: id })).map(({ record }) => record.parent);
+  };
+  expect(await holders('ann')).toEqual([{ userId: 'ann' }]);
+  // A restored database must not undo a hand-over.
+  expect(await holders('bob')).toEqual([{ userId: 'ann' }]);
 });

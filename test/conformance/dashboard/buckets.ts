@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import type { Request } from 'playwright-core';
 import { expect } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { checkPage } from './check-pages.ts';
 import type { DashboardUser } from './dashboard-user.ts';
 
 /** Opens an object of the current folder, and leaves its dialog open. */
@@ -16,7 +17,15 @@ export async function shareLinkOf(person: DashboardUser, name: string): Promise<
 
 /** On a bucket's Access tab, with two links. Each function returns the status of one. */
 export async function endOneLink(person: DashboardUser, links: (() => Promise<number>)[]) {
-  await person.button('End link').last().click();
+  const tab = person.page.url();
+  await person.show('access/all');
+  await person.page.getByText('Share link').first().waitFor();
+  await checkPage(person, 'credentials of the project');
+  await person.page.goto(tab);
+  await person
+    .button(/^End link/)
+    .last()
+    .click();
   await person.submit();
   expect((await Promise.all(links.map((status) => status()))).sort()).toEqual([200, 401]);
 }

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
+import { CredentialMaker, password } from '../../end-to-end/credential-kinds.ts';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 import { exportTarget, io, removeTargets } from './initiator.ts';
@@ -168,6 +169,24 @@ test('Cinder gives an iSCSI connector a target, and fences it when the connectio
   expect(next.driver_volume_type).toBe('nbd');
   await io(String(next.data.uri), 'read -P 1 0 4k');
   expect(session.output()).not.toContain('wrote 8192');
+});
+
+test('a target stops while its holder is disabled, and returns with it', async () => {
+  const create = ['user', 'create', 'ann', '--project', 'lab', '--password', password, '--json'];
+  const { id: userId, project_id: projectId } = JSON.parse(await cloud.pileus(create));
+  const maker = new CredentialMaker(cloud.info, { userId, projectId });
+  const ann = await maker.logIn({ userId, projectId });
+  const volume = await maker.volume(ann);
+  const spec = { export: { name: 'esx', protocol: 'iscsi' } };
+  const made = await maker.must(ann, 'POST', `/volume/v3/volumes/${volume}/exports`, spec);
+  const read = ['5', 'qemu-io', '-f', 'raw', '-c', 'read 0 4k', made.export.connection.uri];
+  const reads = async () => (await run('timeout', read)).stdout.includes('read 4096');
+  expect(await reads()).toBe(true);
+  await cloud.pileus(['user', 'disable', 'ann']);
+  await until(reads, (isRead) => !isRead, slowly);
+  await cloud.pileus(['user', 'enable', 'ann']);
+  await until(reads, (isRead) => isRead, slowly);
+  await cloud.pileus(['volume', 'detach', volume, 'esx']);
 });
 
 test('a target of release 0.3, which only a file records, is served after the upgrade', async () => {
