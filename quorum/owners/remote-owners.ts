@@ -64,7 +64,7 @@ export class RemoteOwners {
     return (this.hops.get(replica.device) ?? 0) < hopsMax ? { replica, service } : undefined;
   }
 
-  /** Whether a primary ahead of the owner has just fallen silent, and may have left attempts open. */
+  /** Whether a primary ahead of the owner has just fallen silent, and may have left attempts. */
   isTakenOver(key: RowKey): boolean {
     for (const replica of this.core.ownersOf(key.hash)) {
       if (this.mayOwn(replica, key)) return false;
