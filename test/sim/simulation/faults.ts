@@ -14,6 +14,8 @@ export interface FaultParts {
   readonly note: (what: string) => void;
   /** The maximum clock skew of API nodes. */
   readonly frontSkewMs?: number;
+  /** No device loses data, as a ring with one replica requires. */
+  readonly keepsData?: boolean | undefined;
 }
 
 const minuteMs = 60_000;
@@ -209,6 +211,7 @@ export class Faults {
 
   /** Only the first machine to be asked about may lose data, until the next recovery. */
   mayLoseData(machine: Machine): boolean {
+    if (this.parts.keepsData === true) return false;
     this.forgetful ??= machine;
     return this.forgetful === machine;
   }

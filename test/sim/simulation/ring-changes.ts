@@ -22,6 +22,8 @@ export interface RingChangesParts extends MoveCheckParts {
   readonly devicesMin: number;
   /** Without it, the changes are those of a cluster in which release 0.6 still runs. */
   readonly growth?: Growth | undefined;
+  /** Takes the place of the usual mix of changes. */
+  readonly nextChange?: ((ring: Ring, random: Random) => RingChangeRequest) | undefined;
   /** Whether the machine may lose data. A removed device may be off, and is wiped. */
   readonly mayForget: (machine: Machine) => boolean;
   readonly note: (what: string) => void;
@@ -88,7 +90,7 @@ export class RingChanges implements MapPublisher {
   async one(): Promise<void> {
     if (this.working || this.change === undefined) return;
     const { time, random, note, controller, growth } = this.parts;
-    const request = this.request();
+    const request = this.parts.nextChange?.(this.ring(), random) ?? this.request();
     this.working = true;
     controller.isMoving = true;
     this.moves.begin(this.ring());

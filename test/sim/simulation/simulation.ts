@@ -19,7 +19,7 @@ import { type Machine, machinesOf } from './machine.ts';
 import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
-import { RingChanges } from './ring-changes.ts';
+import { RingChanges, type RingChangesParts } from './ring-changes.ts';
 import { type TimingProfile, timingProfileOf } from './timing-profiles.ts';
 import { Trace } from './trace.ts';
 import type { Verdicts } from './verdicts.ts';
@@ -29,6 +29,8 @@ export interface SimulationOptions {
   readonly seed: number;
   readonly days: number;
   readonly ring?: Ring;
+  readonly nextChange?: RingChangesParts['nextChange'];
+  readonly keepsData?: boolean;
   /** Workers per process. By default the seed decides. */
   readonly workers?: number;
   /** Kinds of fault to exclude. */
@@ -162,6 +164,7 @@ class Simulation {
       machines,
       registers,
       devicesMin: active.length,
+      nextChange: options.nextChange,
       growth: growthOf(options.seed, ring, possible),
       report,
       note,
@@ -174,6 +177,7 @@ class Simulation {
       network,
       machines: [...machines.values()],
       fronts: [one, other],
+      keepsData: options.keepsData === true,
       note,
     });
     const now = {
