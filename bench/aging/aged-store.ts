@@ -74,7 +74,7 @@ export async function startStore(request: StoreRequest): Promise<AgedStore> {
 }
 
 async function startPeer({ portBase, running }: StoreRequest, folder: string) {
-  const options = { layout: 'replicated', tls: undefined, folder, portBase, running } as const;
+  const options = { layout: 'single', tls: undefined, folder, portBase, running } as const;
   const { access, pids } = await startMinio(findProgram('minio', undefined), options);
   return { session: sessionAt(access), members: [pids] };
 }

@@ -28,7 +28,7 @@ export function agingCommand(print: (text: string) => void, log: (line: string) 
       'start Pileus and MinIO, and compare their space and disk I/O under churn and at rest',
     )
     .option('--only <names...>', 'run the workloads whose names begin with one of these')
-    .option('--replicas <n>', 'replicas of Pileus; 1 is as `pileus server`', integerOption(1, 3), 3)
+    .option('--replicas <n>', 'replicas of Pileus; MinIO keeps one copy', integerOption(1, 3), 1)
     .option('--size <size>', 'data of a churn; the copied object is five times as large', '1GiB')
     .option(
       '--settle <seconds>',

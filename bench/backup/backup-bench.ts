@@ -71,7 +71,7 @@ async function startTarget(
   const [farPort, port] = [options.portBase + 100, options.portBase + 101];
   const folder = join(options.folder, 'target');
   const store = {
-    layout: 'replicated',
+    layout: 'single',
     tls: undefined,
     folder,
     portBase: farPort,

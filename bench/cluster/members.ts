@@ -34,7 +34,8 @@ export async function startCloud(site: Site, launcher: string, options: CloudOpt
   };
   const [first, others] = [memberOn(site.nodes[0]), site.nodes.slice(1).map(memberOn)];
   const api = site.tls && { tls: true, ...site.tls, publicCaFile: site.tls.certificateFile };
-  if (settings || api) first.cloud.configure({ api, ...settings });
+  // One copy on each machine, as the peers keep. A join raises the number to three.
+  first.cloud.configure({ api, cloud: { replicas: 1 }, ...settings });
   if (others.length > 0) {
     const printed = await first.cloud.command('up', '--only', 'storage', ...first.place());
     const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';

@@ -35,7 +35,7 @@ export async function startStores(
     running.defer(() => cloud.kill());
     const isSwitchedOff = name === 'uncompressed' && baseline === undefined;
     cloud.configure({
-      cloud: { workers: 1 },
+      cloud: { workers: 1, replicas: 3 },
       ...(isSwitchedOff && { proxy: { compression: false } }),
     });
     const client = new S3Client(sessionOf(await cloud.up()));

@@ -17,6 +17,7 @@ export function pileusOn(disks: readonly string[], place: PlaceOptions): DiskSto
   const { folder, portBase, checkout } = place;
   const launcher = launcherOf(checkout);
   const cloud = new BenchCloud({ data: join(folder, 'data'), portBase, launcher });
+  cloud.configure({ cloud: { replicas: 3 } });
   const newDisks = [...disks];
   const start = async () => {
     const { endpoints, s3 } = await cloud.up(newDisks.splice(0));

@@ -22,7 +22,7 @@ export interface FeatureOptions extends PlaceOptions, Sizes {
 
 const help = `
 A cell is the CPU time of a store for one request, and the ratio is that of Pileus to the
-cheapest peer. Pileus keeps three synced replicas; on one machine, each peer keeps one copy.
+cheapest peer. On one machine, Pileus and each peer keep one copy.
 The exit status is 1 if a row fails on Pileus.
 
 It needs curl and openssl, fio for the volumes, and root for three machines. The peers

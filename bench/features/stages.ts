@@ -30,7 +30,7 @@ const apiSettings = {
 /** The optional services answer their APIs, but run no guest and change nothing on the host. */
 const allServices = {
   ...apiSettings,
-  cloud: { installPackages: false },
+  cloud: { installPackages: false, replicas: 1 },
   image: { guest: false },
   compute: { hypervisor: 'fake', instancesPerProject: -1, coresPerProject: -1 },
   network: { backend: 'none', networksMax: -1, portsMax: -1 },

@@ -70,7 +70,7 @@ async function startStores(options: MetadataOptions, running: AsyncDisposableSta
   const own: Store = { name: 'Pileus', session, folder, deletions, pids: () => cloud.pids() };
   if (program === false) return [own];
   const place = { folder: join(root, 'minio'), portBase: portBase + 90, running };
-  const minio = await startMinio(program, { ...place, layout: 'replicated', tls: undefined });
+  const minio = await startMinio(program, { ...place, layout: 'single', tls: undefined });
   const peer: Store = {
     name: 'MinIO',
     session: sessionAt(minio.access),

@@ -97,7 +97,7 @@ async function startStores(options: NeighbourOptions, running: AsyncDisposableSt
       launcher: launcherOf(from),
     });
     running.defer(() => cloud.kill());
-    cloud.configure({ cloud: { workers } });
+    cloud.configure({ cloud: { workers, replicas: 1 } });
     const info = await cloud.up();
     const { s3 } = JSON.parse(await cloud.command('user', 'create', 'quiet', '--s3', '--json'));
     const sessions = { busy: sessionOf(info), quiet: sessionOf({ ...info, s3 }) };
@@ -107,7 +107,7 @@ async function startStores(options: NeighbourOptions, running: AsyncDisposableSt
   const place = { folder: join(folder, 'minio'), portBase: portBase + 60, running };
   const { access, pids } = await startMinio(minio, {
     ...place,
-    layout: 'replicated',
+    layout: 'single',
     tls: undefined,
   });
   const { endpoint: origin, accessKey, secretKey } = access;

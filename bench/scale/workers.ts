@@ -37,6 +37,7 @@ const options = new Command('node bench/scale/workers.ts')
   .option('--only <phases...>', 'phases to run', [...phases])
   .option('--rows <text>', 'run only workloads whose name contains this text', '')
   .option('--workers <n>', 'value of cloud.workers', integerOption(2, 32), 7)
+  .option('--replicas <n>', 'replicas of Pileus; the peers keep one copy', integerOption(1, 3), 1)
   .option('--clients <n>', 'concurrent requests of a saturating load', integerOption(9, 4096), 32)
   .option('--rounds <n>', 'number of measured rounds', integerOption(1, 100), 5)
   .option('--duration <seconds>', 'measured time of each row', numberOption(0.1, 600), 1.5)
@@ -118,7 +119,7 @@ async function startCloud(
     ...(launcher && { launcher }),
   });
   running.defer(() => cloud.kill());
-  cloud.configure({ cloud: { workers } });
+  cloud.configure({ cloud: { workers, replicas: options.replicas } });
   const info = await cloud.up();
   fs.writeFileSync(`${data}.json`, JSON.stringify(info));
   const name =

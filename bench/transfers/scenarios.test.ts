@@ -6,7 +6,7 @@ test('a scenario runs if its name has every word of one filter', () => {
   const all = scenariosOf(512 * 1024 * 1024);
   expect(selectScenarios(all, []).length).toBe(new Set(all.map(({ name }) => name)).size);
   expect(selectScenarios(all, ['tls degraded', 'restic']).map(({ name }) => name)).toEqual([
-    'restic replicated http 128MiB',
+    'restic single http 128MiB',
     'rclone degraded tls 512MiB',
   ]);
 });

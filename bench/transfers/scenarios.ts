@@ -27,13 +27,15 @@ export function scenariosOf(largeBytes: number): Scenario[] {
   const fileBytes = largeBytes / 4;
   const mebibytes = Math.ceil(fileBytes / mebibyte);
   return [
+    of('rclone', 'single'),
+    of('restic', 'single', { fileBytes }),
+    of('s5cmd', 'single', { fileBytes }),
+    of('s5cmd', 'single', { files: mebibytes, fileBytes: mebibyte }),
+    of('s5cmd', 'single', { files: 8 * mebibytes, fileBytes: 4096 }),
+    of('rclone', 'single', { isTls: true }),
+    of('aws', 'single', { isTls: true, fileBytes }),
     of('rclone', 'replicated'),
-    of('restic', 'replicated', { fileBytes }),
-    of('s5cmd', 'replicated', { fileBytes }),
-    of('s5cmd', 'replicated', { files: mebibytes, fileBytes: mebibyte }),
     of('s5cmd', 'replicated', { files: 8 * mebibytes, fileBytes: 4096 }),
-    of('rclone', 'replicated', { isTls: true }),
-    of('aws', 'replicated', { isTls: true, fileBytes }),
     ...[false, true].flatMap((isTls) =>
       [false, true].map((isDegraded) => of('rclone', 'erasure', { isTls, isDegraded })),
     ),

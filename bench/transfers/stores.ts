@@ -10,12 +10,13 @@ import { BenchCloud } from '../scale/stores/bench-cloud.ts';
 import type { S3Access } from './clients.ts';
 
 /**
- * - `replicated`: three replicas on four devices, against MinIO on one drive.
+ * - `single`: one replica, against MinIO on one drive.
+ * - `replicated`: three replicas, against MinIO with 2 + 2 on four drives.
  * - `erasure`: 2 + 2 on four devices, in both stores.
  * - `cluster`: three members with a replica each, against MinIO as for `erasure`. In a container,
  *   MinIO refuses nodes on loopback addresses.
  */
-export type Layout = 'replicated' | 'erasure' | 'cluster';
+export type Layout = 'single' | 'replicated' | 'erasure' | 'cluster';
 
 export interface Certificate {
   readonly certificateFile: string;
@@ -55,7 +56,7 @@ export async function startPileus(options: PileusOptions): Promise<Store> {
   const clouds = [first, ...others];
   for (const cloud of clouds) running.defer(() => cloud.kill());
   const settings = {
-    cloud: { workers },
+    cloud: { workers, replicas: layout === 'single' ? 1 : 3 },
     api: tls && { tls: true, ...tls, publicCaFile: tls.certificateFile },
     proxy: { erasurePolicies: 'coded=2+2', classPolicies: `${codedClass}=coded` },
   };
@@ -94,7 +95,7 @@ export async function startMinio(
 ): Promise<Store> {
   const { layout, tls, folder, portBase, running } = options;
   const driveAt = (at: number) => disks[at] ?? join(folder, `d${at + 1}`);
-  const drives = (layout === 'replicated' ? [0] : [0, 1, 2, 3]).map(driveAt);
+  const drives = (layout === 'single' ? [0] : [0, 1, 2, 3]).map(driveAt);
   // After a restart, its scanner would read the small objects into the emptied page cache.
   const env = disks.length > 0 ? { _MINIO_SCANNER: 'off' } : {};
   const site = { nodes: thisMachine, folder, running, tls };

@@ -22,13 +22,14 @@ ${scenariosOf(512 * 1024 * 1024)
   .map(({ name }) => `  ${name}`)
   .join('\n')}
 
-replicated  three synced replicas, against MinIO on one drive
+single      one replica, against MinIO on one drive
+replicated  three synced replicas, against MinIO with 2 + 2 on four drives
 erasure     2 + 2 on four drives in both stores; degraded: one drive is missing
 cluster     three members with a replica each, against one MinIO process with 2 + 2
 
 It needs about 25 times --size of free space, curl, openssl, and these programs:
   micromamba create --yes --prefix ./peers -c conda-forge minio-server rclone s5cmd restic awscli
-  pileus bench transfers --programs ./peers/bin --only 'rclone replicated'`;
+  pileus bench transfers --programs ./peers/bin --only 'rclone single'`;
 
 export function transfersCommand(print: (text: string) => void, log: (line: string) => void) {
   return new Command('transfers')

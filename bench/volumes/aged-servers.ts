@@ -75,7 +75,7 @@ export function pileusServer(
     async start() {
       fs.mkdirSync(folder);
       const gateway = gatewaySettingsFor(setup.spanBytes);
-      await startMembers([first, ...others], setup.portBase, { gateway });
+      await startMembers([first, ...others], setup.portBase, { gateway, cloud: { replicas: 3 } });
     },
     pids: () => memberPids([first, ...others]),
     async create(name, sizeBytes) {
