@@ -12,6 +12,7 @@ import { markMissing } from '#membership/disks/expected-mounts';
 import { machineOf } from '#membership/disks/machine-record';
 import { checkUnshared } from '#membership/disks/new-disks';
 import type { RecordCopy } from '#membership/disks/record-copies';
+import { beginsInDataFolder } from '#membership/disks/second-replica';
 import { type ClusterFile, dataFormatVersion } from '#membership/folder/cluster-file';
 import { fromDisksMarkerPath, noteKeyExported } from '#membership/folder/data-disk-markers';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
@@ -64,6 +65,8 @@ export async function writeReturningMachine(
     ({ id, mark }) => !own.includes(id) || (marks.get(deviceName(id)) || mark) !== mark,
   );
   if (stale !== undefined) throw new Failure('conflict', 'folder-not-empty', staleText(stale.path));
+  const missing = own.filter((id) => ![...disks, newDisk].some((one) => one?.id === id));
+  const isRefilled = beginsInDataFolder(map.ring, missing);
   makeFolder(folder);
   const write = (path: string, content: string | Buffer) => {
     folder.files.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -85,8 +88,9 @@ export async function writeReturningMachine(
   saveMap(folder, map);
   for (const id of own) {
     const [name, disk] = [deviceName(id), [...disks, newDisk].find((one) => one?.id === id)];
-    if (disk === undefined) await markMissing(folder, name);
-    else if (dirname(disk.path) !== folder.path('devices')) setLink(folder, name, disk.path);
+    if (disk === undefined && !isRefilled) await markMissing(folder, name);
+    if (disk !== undefined && dirname(disk.path) !== folder.path('devices'))
+      setLink(folder, name, disk.path);
   }
   const { firstFormatVersion, ...address } = (record && machineOf(record)) ?? {
     host: '127.0.0.1',

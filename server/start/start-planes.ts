@@ -6,6 +6,8 @@
 
 import type { Undo } from '#common';
 import type { CloudInfo } from '#core/control/calls/call-results';
+import { awaitRefilledQuorum } from '#membership/disks/second-replica';
+import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import { guestsFolders } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -58,6 +60,9 @@ export async function startPlanes(
     opened,
   );
   const member = isMember ? await members.open(plane) : undefined;
+
+  if (!isMember && folder.files.existsSync(fromDisksMarkerPath(folder)))
+    await awaitRefilledQuorum(plane.membership, context.clock);
 
   // 2. NBD and the cluster port. Guests that the control plane starts need their disks.
   await listenForVolumes(plane, context, opened);
