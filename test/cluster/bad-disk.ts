@@ -48,7 +48,7 @@ export class BadDiskCloud {
     for (const mountPoint of mountPoints)
       if (mountPoint !== disk.mountPoint) await mountImage(mountPoint);
     const settings = {
-      cloud: { workers, partPower: 6 },
+      cloud: { replicas: 3, workers, partPower: 6 },
       proxy: { erasurePolicies: 'narrow=2+1 wide=3+1' },
       storage: { indexCacheBytes: mebibyte },
     };

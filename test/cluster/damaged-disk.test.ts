@@ -18,7 +18,7 @@ beforeAll(async () => {
   await mountImage(disk);
   const devices = ['a', 'b', 'c', 'disk/d4'].map((name) => join(folder, name));
   for (const path of devices) fs.mkdirSync(path);
-  const settings = JSON.stringify(simulated({ cloud: { workers: 1 } }));
+  const settings = JSON.stringify(simulated({ cloud: { replicas: 3, workers: 1 } }));
   const args = ['--only', 'storage', ...devices.flatMap((path) => ['--device', path])];
   cloud = await TestCloud.start('damaged-disk', settings, args);
 });

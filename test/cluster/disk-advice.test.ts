@@ -17,7 +17,7 @@ const buckets = Array.from({ length: 8 }, (_, at) => `/bucket${at}`);
 
 beforeAll(async () => {
   cloud = await startStorage('disk-advice', {
-    cloud: { devices: 4, partPower: 4, workers: 1 },
+    cloud: { replicas: 3, devices: 4, partPower: 4, workers: 1 },
     replicator: { settleMs: 50 },
   });
   machine = new LoopbackMember(cloud);

@@ -17,7 +17,7 @@ let joiner: LoopbackMember | undefined;
 beforeAll(async () => {
   cloud = await TestCloud.start(
     'disk-classes',
-    'image: { guest: false }\ncloud: { devices: 6, partPower: 6 }',
+    'image: { guest: false }\ncloud: { replicas: 3, devices: 6, partPower: 6 }',
   );
 });
 

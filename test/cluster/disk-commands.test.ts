@@ -19,7 +19,7 @@ const sizes = [10, 40_000, 300_000, 1_300_000];
 
 beforeAll(async () => {
   cloud = await startStorage('disk-commands', {
-    cloud: { devices: 3, partPower: 4, memberTimeoutMs: 60_000 },
+    cloud: { replicas: 3, devices: 3, partPower: 4, memberTimeoutMs: 60_000 },
     replicator: { settleMs: 50 },
   });
   first = new LoopbackMember(cloud);

@@ -39,7 +39,7 @@ function fill(): void {
 beforeAll(async () => {
   const devices = ['a', 'b', 'c'].map((name) => join(disks, name));
   for (const path of devices) fs.mkdirSync(path);
-  const settings = JSON.stringify(simulated({ cloud: { processes: 'two' } }));
+  const settings = JSON.stringify(simulated({ cloud: { replicas: 3, processes: 'two' } }));
   const args = ['--only', 'storage', ...devices.flatMap((path) => ['--device', path])];
   cloud = await TestCloud.start('full-system-disk', settings, args);
   session = await cloud.session();

@@ -22,7 +22,7 @@ const withKey = () => ['--master-key', near('master-key')];
 
 beforeAll(async () => {
   const settings = JSON.stringify({
-    cloud: { partPower: 4, devices: 3 },
+    cloud: { replicas: 3, partPower: 4, devices: 3 },
     replicator: { settleMs: 50 },
     gateway: { idleCloseMs: 600_000 },
   });

@@ -39,7 +39,7 @@ const roundsMax = 20;
 let cloud: TestCloud;
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('reclaim', settings);
+  cloud = await TestCloud.start('reclaim', settings, ['--replicas', '3']);
 });
 afterAll(() => cloud.remove());
 

@@ -14,7 +14,7 @@ import { cloudStatus, simulated } from '../support/light-clouds.ts';
 const settings = (enabled: boolean) =>
   JSON.stringify(
     simulated({
-      cloud: { workers: testWorkers },
+      cloud: { replicas: 3, workers: testWorkers },
       replicator: { enabled, passEveryMs: 1000, scrubEveryMs: 1000 },
     }),
   );

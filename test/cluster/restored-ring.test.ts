@@ -33,7 +33,7 @@ beforeAll(async () => {
   await once(outside.listen(0, '127.0.0.1'), 'listening');
   endpoint = `http://127.0.0.1:${(outside.address() as AddressInfo).port}`;
   cloud = await startSimulated('restored-ring', {
-    cloud: { partPower: 6 },
+    cloud: { replicas: 3, partPower: 6 },
     s3: { notificationTargets: `hook=${endpoint}/hook` },
     replicator: { passEveryMs: 1000 },
   });

@@ -16,7 +16,10 @@ import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { RingGate } from '../support/ring-gate.ts';
 import { MixedLoad } from './mixed-load.ts';
 
-const settings = { cloud: { partPower: 6, waveMovesMax: 16 }, replicator: { passEveryMs: 1000 } };
+const settings = {
+  cloud: { replicas: 3, partPower: 6, waveMovesMax: 16 },
+  replicator: { passEveryMs: 1000 },
+};
 
 interface Plan {
   readonly bytes: number;

@@ -33,7 +33,7 @@ async function machine(name: string): Promise<LoopbackMember> {
 }
 
 beforeAll(async () => {
-  const settings = 'cloud: {partPower: 4, devices: 3}\nreplicator: {settleMs: 50}';
+  const settings = 'cloud: {replicas: 3, partPower: 4, devices: 3}\nreplicator: {settleMs: 50}';
   cloud = await TestCloud.start('system-disks', settings, ['--only', 'storage']);
   for (let at = 0; at < 7; at++) fs.mkdirSync(disk(at));
   [a, b, c] = [new LoopbackMember(cloud), await machine('b'), await machine('c')];

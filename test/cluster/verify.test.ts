@@ -14,7 +14,7 @@ let cloud: TestCloud;
 beforeAll(async () => {
   // The files of an object are found by its text.
   const proxy = { erasurePolicies: 'cold=4+2', compression: false };
-  const settings = { cloud: { devices: 6, partPower: 4 }, proxy };
+  const settings = { cloud: { replicas: 3, devices: 6, partPower: 4 }, proxy };
   cloud = await startStorage('verify', settings);
 });
 afterAll(() => cloud.remove());

@@ -24,7 +24,7 @@ function figureOf(pid: number, file: 'status' | 'io', name: string): number {
 }
 
 test('256 stalled uploads of 1 GiB stay within the memory bound and are not visible', async () => {
-  const cloud = await startStorage('uploads');
+  const cloud = await startStorage('uploads', { cloud: { replicas: 3 } });
   onTestFinished(() => cloud.remove());
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token };

@@ -34,7 +34,7 @@ export async function fillRounds({ diskBytes, workers, rounds, report }: FillOpt
   const disk = await SmallDisk.mount(diskBytes);
   onTestFinished(() => disk.remove());
   const usableBytes = disk.freeBytes - reserveBytes;
-  const settings = `{ cloud: { workers: ${workers} }, proxy: { httpWorkersMin: ${workers - 1} } }`;
+  const settings = `{ cloud: { replicas: 3, workers: ${workers} }, proxy: { httpWorkersMin: ${workers - 1} } }`;
   const cloud = await TestCloud.start('full-disk', settings, ['--only', 'storage'], disk.path);
   onTestFinished(async ({ task }) => {
     disk.removeFillers();

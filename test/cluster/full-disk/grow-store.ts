@@ -33,7 +33,7 @@ const sizeOf = (random: Random) => objectBytes + random.below(objectBytes);
 /** What it overwrites is freed only minutes later, so it must not grow with the test's duration. */
 const loadOptions = { sizes: [100, 70_000], namesPerClient: 5, restMs: 200, storedBytesMax: 4e6 };
 const settings = JSON.stringify({
-  cloud: { workers: 1, memberTimeoutMs: 60_000 },
+  cloud: { replicas: 3, workers: 1, memberTimeoutMs: 60_000 },
   proxy: { httpWorkersMin: 0, erasurePolicies: 'coded=4+2' },
 });
 

@@ -32,7 +32,7 @@ compute: { hypervisor: fake }
 
 let cloud: TestCloud;
 beforeAll(async () => {
-  cloud = await TestCloud.start('quotas', settings);
+  cloud = await TestCloud.start('quotas', settings, ['--replicas', `${replicas}`]);
 });
 afterAll(() => cloud?.remove());
 
