@@ -1,6 +1,5 @@
 /** The notes of `up` about options that apply only to the first start. */
 import * as fs from 'node:fs';
-import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
 import { commandName, shellWord } from '#common/system/environment';
 import type { CloudInfo } from '#core/control/calls/call-results';
@@ -9,20 +8,6 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import type { FirstStartConfig } from '#server/control-plane/first-start';
 import { call } from '#server/operator/client';
 import { minioVariablesIn } from './minio/variables.ts';
-
-/** Empty unless there are several replicas and all are on one drive. */
-export function sharedDriveNote(
-  folder: DataFolder,
-  { devices, replicas, capacity }: CloudStatus,
-): string[] {
-  if (replicas <= 1 || capacity.sharedDrives[0]?.length !== devices.length) return [];
-  const freeBytes = capacity.rawFreeBytes;
-  return [
-    `All ${replicas} copies of the data are on one disk: 1 GiB takes ${replicas} GiB, so the free ${renderBytes(freeBytes)} hold ${renderBytes(freeBytes / replicas)}.`,
-    '  Copies on one disk repair damaged files, and do not survive the loss of the disk.',
-    `  To keep one copy: ${commandName} ring apply --replicas 1 --wait --data ${shellWord(folder.root)}   (in a new folder: ${commandName} up --replicas 1)`,
-  ];
-}
 
 export interface FirstStartOptions extends FirstStartConfig {
   readonly replicas: number | undefined;

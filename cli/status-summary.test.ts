@@ -147,6 +147,22 @@ test('a disk whose loss would not be survived comes with the cause and the remed
   ]);
 });
 
+test('the verdict on one or two disks says what a further disk or fewer replicas would gain', () => {
+  const follows = { replicasFollowDisks: true, diskLoss: { consequences: [] } };
+  expect(survivalLines(statusOf({ ...follows, replicas: 1 }))).toEqual([
+    expect.stringContaining('A bad block destroys the object that it hits'),
+    expect.stringMatching(/^A second disk gets a copy of all data.*pileus disk add/),
+  ]);
+  expect(survivalLines(statusOf({ diskLoss: { isCrowded: true } })).at(-1)).toMatch(
+    /^All 3 replicas are on that disk.*pileus ring apply --replicas auto/,
+  );
+  const two = { capacity: { ...capacity, sharedDrives: [names.slice(1)] }, replicas: 2 };
+  expect(survivalLines(statusOf({ ...follows, ...two, diskLoss: { keepsData: true } }))).toEqual([
+    expect.stringMatching(/^would lose no data with any one disk, but would stop serving/),
+    expect.stringMatching(/^It takes three disks .*pileus disk add/),
+  ]);
+});
+
 test('a device that did not open leaves the verdict on a cloud with one disk as it is', () => {
   const devices = names.map((name) => ({
     ...device,

@@ -9,6 +9,7 @@ import { printableLine } from './commands/printable.ts';
 
 /** A majority of fewer replicas does not outlast the loss of one. */
 const redundantReplicasMin = 3;
+const addDisk = advice('add-disk', { there: '' });
 
 export function capacityText({ capacity, replicas }: CloudStatus): string {
   const { usedBytes, freeBytes, rawUsedBytes, rawFreeBytes } = capacity;
@@ -92,16 +93,12 @@ export function survivalLines(status: CloudStatus): string[] {
       'would survive the loss of any one data disk, but not of this machine or the disk of its data folder',
     ];
   const hasFewReplicas = replicas < redundantReplicasMin;
-  const moreReplicas = hasFewReplicas
-    ? [
-        `It takes three replicas to survive one: ${advice('set-replicas', { replicas: redundantReplicasMin })}`,
-      ]
-    : [];
-  if (isOnOneDisk(status))
+  if (isOnOneDisk(status)) return oneDiskLines(status);
+  if (hasFewReplicas && diskLoss.keepsData === true)
     return [
-      'would not survive the loss of its disk, which holds all data',
-      `It takes three disks to survive one: ${advice('add-disk', { there: '' })}`,
-      ...moreReplicas,
+      'would lose no data with any one disk, but would stop serving until that disk is replaced',
+      ...moreReplicaLines(status),
+      ...keyExportLines(status),
     ];
   return [
     'would not survive the loss of this machine, or of one of its disks',
@@ -110,8 +107,35 @@ export function survivalLines(status: CloudStatus): string[] {
       ({ text, remedy }) =>
         `If that disk failed, ${text}${remedy && !hasFewReplicas ? `. Remedy: ${remedy}` : ''}`,
     ),
-    ...moreReplicas,
+    ...moreReplicaLines(status),
   ];
+}
+
+function oneDiskLines(status: CloudStatus): string[] {
+  const { replicas, replicasFollowDisks, diskLoss } = status;
+  const verdict = 'would not survive the loss of its disk, which holds all data';
+  const lines = [
+    replicas === 1 ? `${verdict}. A bad block destroys the object that it hits` : verdict,
+    replicasFollowDisks === true && replicas === 1
+      ? `A second disk gets a copy of all data, and with a third any one may fail: ${addDisk}`
+      : `It takes three disks to survive one: ${addDisk}`,
+  ];
+  if (diskLoss?.isCrowded === true)
+    lines.push(
+      `All ${replicas} replicas are on that disk, so 1 GiB takes ${replicas} GiB. To keep one for each disk, ${advice('set-replicas', { replicas: 'auto' })}`,
+    );
+  return replicasFollowDisks === true ? lines : [...lines, ...moreReplicaLines(status)];
+}
+
+function moreReplicaLines(status: CloudStatus): string[] {
+  const { replicas, replicasFollowDisks, devices, capacity } = status;
+  if (replicas >= redundantReplicasMin) return [];
+  const shared = capacity.sharedDrives.flatMap((names) => names.slice(1));
+  return replicasFollowDisks === true && devices.length - shared.length < redundantReplicasMin
+    ? [`It takes three disks to keep serving without one: ${addDisk}`]
+    : [
+        `It takes three replicas to survive one: ${advice('set-replicas', { replicas: redundantReplicasMin })}`,
+      ];
 }
 
 export const keyExportAdvice =

@@ -18,14 +18,13 @@ export interface WelcomeOptions {
   /** Whether to print secrets. Output that goes to a file or a journal may be read by others. */
   readonly secrets: boolean;
   readonly isVerbose?: boolean;
-  readonly notes?: readonly string[];
   readonly backup?: LastBackup | undefined;
 }
 
 export function renderWelcome(
   info: CloudInfo,
   status: CloudStatus,
-  { secrets, isVerbose = false, notes = [], backup }: WelcomeOptions,
+  { secrets, isVerbose = false, backup }: WelcomeOptions,
 ): string {
   const { missingRequirements: missing } = status;
   const isStorage = info.only === 'storage';
@@ -35,13 +34,12 @@ export function renderWelcome(
   ];
   const untested = `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`;
   const sections = isInImage()
-    ? [renderInContainer(info), notes, renderMissing(missing)]
+    ? [renderInContainer(info), renderMissing(missing)]
     : [
         renderEndpoints(info, isVerbose),
         renderLogin(info, secrets),
         renderTrust(info),
         renderFirstSteps(info, missing),
-        notes,
         [...(isStorage || distribution.isTested ? [] : [untested]), ...renderMissing(missing)],
         isVerbose
           ? renderClosing(info)

@@ -28,7 +28,10 @@ export const RingChangeRequest = Type.Object({
   retire: Type.Optional(Type.Array(DeviceName, { maxItems: 1000 })),
   /** By device name. `auto` returns to the detected class. */
   classes: Type.Optional(Type.Record(DeviceName, Type.Enum(['ssd', 'hdd', 'auto']))),
-  replicas: Type.Optional(Type.Number({ minimum: 1, maximum: 16 })),
+  /** A number is kept from then on. `auto` is one for each disk, up to three. */
+  replicas: Type.Optional(
+    Type.Union([Type.Number({ minimum: 1, maximum: 16 }), Type.Literal('auto')]),
+  ),
   overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
   bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
   /** Accepts what the plan `lowers`. */
@@ -50,6 +53,13 @@ export interface PlannedDevice {
 }
 
 export interface RingPlan {
+  /** The number of replicas. Release 0.7 does not report it. */
+  readonly replicas?: {
+    readonly before: number;
+    readonly after: number;
+    /** The disks call for more replicas than `after`. `because` is a clause. */
+    readonly limit?: { readonly wanted: number; readonly because: string } | undefined;
+  };
   readonly replicas_moved: number;
   /** Entries of the fragment tables. Release 0.6 does not count them. */
   readonly fragments_moved?: number;

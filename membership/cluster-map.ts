@@ -41,6 +41,7 @@ export const MapFile = Type.Object({
   nodes: Type.Array(Node),
   lossEpoch: Type.Optional(Type.Integer({ minimum: 1 })),
   releaseMin: Type.Optional(Type.String({ maxLength: 63 })),
+  replicasFollowDisks: Type.Optional(Type.Boolean()),
   /** Set on a cluster of members: the map's issuer, and every member's cluster port. */
   term: Type.Optional(Type.Integer({ minimum: 1 })),
   controller: Type.Optional(Name),
@@ -62,6 +63,8 @@ export interface ClusterMap extends Readonly<Issuer> {
   readonly lossEpoch?: number;
   /** No machine runs an older release, and none may, so the formats of this one can be written. */
   readonly releaseMin?: string;
+  /** The operator has not chosen the number of replicas, so added disks raise it. */
+  readonly replicasFollowDisks?: boolean;
 }
 
 /** For the next map. No earlier statement on who holds a blob then permits its deletion. */
@@ -93,6 +96,7 @@ export function encodeMap(map: ClusterMap): MapFile {
     ...issuerOf(map),
     ...(map.lossEpoch === undefined ? {} : { lossEpoch: map.lossEpoch }),
     ...(map.releaseMin === undefined ? {} : { releaseMin: map.releaseMin }),
+    ...(map.replicasFollowDisks === true && { replicasFollowDisks: true }),
     ring: encodeRingFile(map.ring).toString('base64'),
     ...(map.next === undefined ? {} : { next: encodeRingFile(map.next).toString('base64') }),
   };
@@ -112,6 +116,7 @@ export function decodeMap(document: unknown, where: string): ClusterMap {
     ...issuerOf(document),
     ...(lossEpoch === undefined ? {} : { lossEpoch }),
     ...(releaseMin === undefined ? {} : { releaseMin }),
+    ...(document.replicasFollowDisks === true && { replicasFollowDisks: true }),
     ring: ringIn(document.ring),
     ...(next === undefined ? {} : { next: ringIn(next) }),
   };

@@ -64,9 +64,10 @@ const cloudSettings = declareSettings({
   replicas: {
     type: 'integer',
     default: 3,
-    min: 1,
+    min: 0,
     max: 16,
-    about: 'Number of replicas of each row and blob; applies at the first start.',
+    about:
+      'Number of replicas of each row and blob; applies at the first start. 0 is one for each disk, up to three, also as disks are added.',
   },
   partPower: {
     type: 'integer',

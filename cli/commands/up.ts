@@ -49,7 +49,6 @@ import {
   environmentWarnings,
   type FirstStartOptions,
   ignoredOptions,
-  sharedDriveNote,
   warningsOfStart,
 } from '../start-notes.ts';
 import { startRoundMs, waitWhileProgressing } from '../start-progress.ts';
@@ -137,7 +136,7 @@ export function upCommand(firstSettings?: string): Command {
         orVariable(
           new Option(
             '--replicas <n>',
-            'number of replicas, at the first start (default: the setting cloud.replicas, 3)',
+            'a fixed number of replicas, at the first start (default: the setting cloud.replicas, 3)',
           ).argParser(integerArgument(1, 16)),
           'PILEUS_REPLICAS',
         ),
@@ -310,9 +309,8 @@ function showing(options: UpOptions, firstStart: FirstStartOptions) {
       const { secretKey, password } = firstStart.admin;
       const secrets = process.stdout.isTTY === true && (secretKey ?? password) === undefined;
       const isVerbose = options.verbose === true;
-      const notes = isVerbose ? sharedDriveNote(folder, status) : [];
       const backup = findLastBackup(folder);
-      print(renderWelcome(info, status, { secrets, isVerbose, notes, backup }));
+      print(renderWelcome(info, status, { secrets, isVerbose, backup }));
       if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
       await showMigration(folder);
     }

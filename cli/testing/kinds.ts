@@ -54,6 +54,7 @@ const release = [
     'fault-storm',
     'full-disk/fill-and-empty',
     'full-disk/fill-and-grow',
+    'grow-from-one-disk',
     'grpc',
     'kill-nine',
     'minio-folder',

@@ -31,6 +31,7 @@ import { findUnhealthy } from '../ring/unhealthy-devices.ts';
 import { findRetirementObstacle } from '../status/drain-obstacles.ts';
 import { judgeChange, type RingChangeCase } from '../status/survival.ts';
 import { checkAddedFolders } from './add-disks.ts';
+import { withReplicas } from './choose-replicas.ts';
 import { checkMayRemove } from './loss-recovery.ts';
 
 export interface RingCallsParts extends CodeSources {
@@ -91,6 +92,7 @@ export async function applyRing(
     one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
   );
   await checkMayRemove(parts, leaving);
+  await recordChoice(parts.membership, request);
   checkUnchanged(goal, change.finalRing());
   if (change.isRunning && takesOver)
     await change.redirect(async () => {
@@ -102,6 +104,15 @@ export async function applyRing(
     });
   else change.begin(target, plan.bytes);
   return plan;
+}
+
+/** Later changes keep a number of replicas that the operator has named. */
+async function recordChoice(membership: Membership, { replicas }: RingChangeRequest) {
+  const replicasFollowDisks = replicas === 'auto';
+  const isKnown = replicasFollowDisks === (membership.map.replicasFollowDisks === true);
+  if (replicas === undefined || isKnown) return;
+  const { signal } = new AbortController();
+  await membership.change((map) => ({ ...map, replicasFollowDisks }), signal);
 }
 
 /** A request that was planned on an outdated ring would revert what has changed since. */
@@ -154,28 +165,34 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const whole = completed(membership, { goal, disks }, request);
   const sites = { nodes: membership.map.nodes, disks };
   const build = (one: RingChangeRequest) => targetOf(goal, one, hardware, ring);
-  const { target, obstacle } = withRetirement({ ...parts, sites, build }, whole, ofBuckets);
-  const policiesUnusable = await checkWidth(parts, target);
-  const plan = await planRing({
-    policiesUnusable,
-    ring,
-    target,
-    replicator,
-    partitionsMax,
-    bytesPerSecond: request.bytesPerSecond ?? parts.bytesPerSecond,
-    nodeOf: (device) => nodeName(membership, device),
-    unhealthy,
-    disks,
-    mayFallShort: isPlain(request),
-  });
-  const codes = codesInUse(parts, target, ofBuckets);
-  const judged = { before: goal, after: target, sites, codes };
-  const { lowers, approve } = judgeChange(judged);
+  const draftFor = async (replicas: number) => {
+    const counted = { ...whole, replicas };
+    const { target, obstacle } = withRetirement({ ...parts, sites, build }, counted, ofBuckets);
+    const plan = await planRing({
+      policiesUnusable: await checkWidth(parts, target),
+      ring,
+      target,
+      replicator,
+      partitionsMax,
+      bytesPerSecond: request.bytesPerSecond ?? parts.bytesPerSecond,
+      nodeOf: (device) => nodeName(membership, device),
+      unhealthy,
+      disks,
+      mayFallShort: isPlain(request),
+    });
+    const codes = codesInUse(parts, target, ofBuckets);
+    const judged = { before: goal, after: target, sites, codes };
+    const { lowers, approve } = judgeChange(judged);
+    const kept = obstacle !== undefined && { kept_because: obstacle };
+    return { target, judged, approve, plan: { ...plan, lowers, ...kept } };
+  };
+  const asked = { map: membership.map, goal, disks, request: whole };
+  const { plan, judged, approve } = await withReplicas(asked, draftFor);
   const isLost = (id: number) => !disks.has(id) || removedDevices(membership.map).includes(id);
   const isAccepted = () => request.force === true || isRepair(judged, isLost, build);
-  const { lacks } = plan;
+  const { lacks, lowers } = plan;
   return {
-    plan: { ...plan, lowers, ...(obstacle !== undefined && { kept_because: obstacle }) },
+    plan,
     goal,
     takesOver,
     approve: () => {
@@ -236,11 +253,11 @@ function withRetirement(
   ofBuckets: readonly Code[],
 ): { target: Ring; obstacle?: string } {
   const { sites, build } = parts;
-  const { retire = [], remove, replicas } = request;
+  const { retire = [], remove } = request;
   const kept = build(request);
   if (retire.length === 0) return { target: kept };
   const left = kept.devices.filter((one) => one && one.weight > 0 && !retire.includes(one.device));
-  const needed = Math.ceil(replicas ?? kept.replicaCount);
+  const needed = Math.ceil(kept.replicaCount);
   if (left.length < needed)
     return {
       target: kept,

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { systemRandom } from '#common';
 import { parseCodingPolicies } from '#objects';
 import { decodeRingFile, halvesOf, type Ring } from '#ring';
+import { loadMap } from '../cluster-map.ts';
 import { dataFolder } from '../folder/data-folder.ts';
 import { machinesAt, prepareCluster } from '../nodes/prepare.ts';
 import { ensureMap } from './first-map.ts';
@@ -37,6 +38,36 @@ test.each([
   });
   expect(counts).toEqual([Array.from({ length: 8 }, () => 48)]);
 });
+
+test.each([
+  ['aaaa', 0, undefined, 1, true],
+  ['aabb', 0, undefined, 2, true],
+  ['abcd', 0, undefined, 3, true],
+  ['aaaa', 3, undefined, 3, false],
+  ['abcd', 0, 1, 1, false],
+])(
+  'devices on the drives %s, with the setting %i and the option %s, keep %i replicas',
+  async (drives, setting, option, replicas, followsDisks) => {
+    const root = fs.mkdtempSync(join(tmpdir(), 'first-map-'));
+    onTestFinished(() => fs.rmSync(root, { recursive: true }));
+    const diskOf = (id: number) => ({
+      ...{ machine: 'here', usedBytes: 0, freeBytes: 2 ** 30 },
+      disk: { drives: [{ path: `/dev/sd${drives[id]}` }] },
+    });
+    await ensureMap(
+      dataFolder(root),
+      'some-cluster',
+      { cloud: { devices: 4, replicas: setting, partPower: 6 }, proxy: { erasurePolicies: [] } },
+      {
+        ...(option && { replicas: option }),
+        examineDisks: async (ids) => new Map(ids.map((id) => [id, diskOf(id)])),
+      },
+    );
+    const map = loadMap(dataFolder(root));
+    expect(map?.ring.replicaCount).toBe(replicas);
+    expect(map?.replicasFollowDisks === true).toBe(followsDisks);
+  },
+);
 
 test('a first start with three disks of each class keeps them apart', async () => {
   const root = fs.mkdtempSync(join(tmpdir(), 'first-map-'));

@@ -16,6 +16,7 @@ import { surveyEmpty } from './class-survey.ts';
 import { withPolicyTables } from './first-table.ts';
 import { type DeviceDisks, drivesOf, sizesOf } from './hardware.ts';
 import { roundWeight } from './new-devices.ts';
+import { replicasFor } from './replica-count.ts';
 import { buildForHardware } from './ring-plan.ts';
 
 interface RingSettings {
@@ -52,7 +53,8 @@ async function firstRing(
     device: deviceName(id),
     weight: isSized ? roundWeight((sizes.get(id) ?? 0) * perByte) : meanWeight,
   }));
-  const replicas = chosenReplicas ?? Math.min(settings.cloud.replicas, settings.cloud.devices);
+  const replicas =
+    chosenReplicas ?? Math.min(settings.cloud.replicas || replicasFor(ids, disks), length);
   const spec = parseRingSpec({
     part_power: settings.cloud.partPower,
     replicas,
@@ -81,7 +83,12 @@ export async function ensureMap(
   const first = { clusterId, epoch: 1, nodes: [] };
   const map = folder.files.existsSync(path)
     ? { ...first, ring: decodeRingFile(folder.files.readFileSync(path)) }
-    : { ...first, ring: await firstRing(settings, choice), releaseMin: currentRelease };
+    : {
+        ...first,
+        ring: await firstRing(settings, choice),
+        releaseMin: currentRelease,
+        replicasFollowDisks: choice.replicas === undefined && settings.cloud.replicas === 0,
+      };
   saveMap(folder, map);
   return map;
 }

@@ -88,10 +88,11 @@ export function targetOf(
       if (weight === undefined) return device;
       return { ...device, weight, meta: device.meta === newMark ? '' : device.meta };
     });
-  const replicas = request.replicas ?? ring.replicaCount;
+  const replicas = typeof request.replicas === 'number' ? request.replicas : ring.replicaCount;
   const filled = devices.filter(({ weight }) => weight > 0).length;
   if (filled < replicas) {
-    const message = 'Each replica needs its own device. Add devices or lower the replica count';
+    const message =
+      'Each replica needs its own device. Add disks, or keep fewer replicas with `pileus ring apply --replicas N`';
     throw new Failure('invalid', 'too-few-devices', message, {
       facts: { replicas, devices: filled },
     });

@@ -11,7 +11,7 @@ import { deviceName } from '../folder/device-name.ts';
 import { type DeviceDisks, drivesOf, fileSystemOf } from './hardware.ts';
 
 const namedMax = 8;
-/** From this share of a disk on, a wave's space is released before the next wave begins. */
+/** From this share on, a disk is nearly full, as `status` warns too. */
 const tightShare = 0.8;
 /** A change that nobody needs, such as a drain, fills no file system beyond this. */
 export const fullPercentMax = 85;
@@ -55,8 +55,22 @@ export const roomOf = (disks: DeviceDisks, refusing: readonly number[]): DeviceD
     ]),
   );
 
+/** If so, a wave's space is released before the next wave begins. */
 export const isTight = (disks: DeviceDisks): boolean =>
   [...disks.values()].some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes));
+
+/** Names a file system that would be nearly full after its devices have grown by these bytes. */
+export function findTightDisk(
+  disks: DeviceDisks,
+  growthOf: (id: number) => number,
+): string | undefined {
+  const tight = fileSystemsOf(disks).find(
+    ({ ids, usedBytes, freeBytes }) =>
+      usedBytes + sumOf(ids.map(growthOf)) > tightShare * (usedBytes + freeBytes),
+  );
+  const names = tight?.ids.map(deviceName).join(', ');
+  return names && `the disk of ${names} would be more than ${100 * tightShare} % full`;
+}
 
 export const isOverfilled = ({ usedBytes, freeBytes }: FileSystemSpace, arrivingBytes: number) =>
   arrivingBytes > 0 && 100 * (usedBytes + arrivingBytes) > fullPercentMax * (usedBytes + freeBytes);

@@ -176,6 +176,8 @@ export interface CloudStatus {
   /** Absent while it is unknown. */
   readonly backup?: BackupStatus | undefined;
   readonly replicas: number;
+  /** Added disks raise `replicas`. */
+  readonly replicasFollowDisks?: boolean;
   /** Damage that was found and repaired. */
   readonly repaired: readonly string[];
   /** Unusual conditions that are not problems. */
@@ -198,6 +200,10 @@ export interface CloudStatus {
   readonly diskLoss?: {
     /** All data stays available after the loss of any one drive that holds devices. */
     readonly survives: boolean;
+    /** No acknowledged write is on one drive alone, although a failure may stop the service. */
+    readonly keepsData?: boolean;
+    /** Some drive holds several replicas of a partition. */
+    readonly isCrowded?: boolean;
     /** `survives` is false only because the drives behind some devices cannot be seen. */
     readonly isUnknown: boolean;
     /** The outages and data loss that the worst drive's failure would cause. */

@@ -1,6 +1,6 @@
 /** The drives that hold several devices, and what `status` says about them. Pure. */
 import { printable } from '#common';
-import type { Ring } from '#ring';
+import type { Ring, RingView } from '#ring';
 import { advice } from '../advice/advice.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import { deviceName } from '../folder/device-name.ts';
@@ -45,6 +45,8 @@ export function diskLossOf(storage: StorageState, lines: Lines) {
   return {
     consequences: worst ?? losses[0] ?? [],
     survives: losses.length === 0 && !hasUnknownDrives(lines),
+    keepsData: worst === undefined && !hasUnknownDrives(lines),
+    isCrowded: crowdingOf(storage.view, driveGroupsOf(lines)) > 0,
     isUnknown: losses.length === 0 && hasUnknownDrives(lines),
   };
 }
@@ -66,7 +68,7 @@ export function sharedDriveNotes(map: ClusterMap, lines: Lines): string[] {
   });
 }
 
-const crowdingOf = (ring: Ring, groups: readonly (readonly number[])[]): number =>
+const crowdingOf = (ring: RingView, groups: readonly (readonly number[])[]): number =>
   groups.reduce((sum, ids) => sum + exposureOf(ring).withSeveralOn(new Set(ids)), 0);
 
 function isAvoidable(map: ClusterMap, groups: readonly number[][], driveOf: DriveOf): boolean {

@@ -195,6 +195,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       problemsByDevice: problemsByDevice(storage),
       failingWork,
       replicas: membership.map.ring.replicaCount,
+      replicasFollowDisks: membership.map.replicasFollowDisks === true,
       repaired,
       notes: [...control.notes, ...parts.notes(), ...placement],
       uptimeSeconds: Math.round((clock.monotonicMs() - startedMs) / 100) / 10,

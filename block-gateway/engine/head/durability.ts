@@ -1,11 +1,11 @@
-/** A volume's default durability: `replicated` on several machines or three disks, else `local`. */
+/** A volume's default durability: `replicated` if the replicas outlast a disk, else `local`. */
 import type { VolumeHead } from './head.ts';
 
 /** These can change while the gateway runs. */
 export interface ClusterTraits {
   hasSeveralMachines(): boolean;
   /** Of this machine. Only the main thread knows. */
-  hasThreeDisks?(): boolean;
+  outlastsDisk?(): boolean;
 }
 
 export const singleMachine: ClusterTraits = {
@@ -16,7 +16,7 @@ export function needsReplication(head: VolumeHead, cluster: ClusterTraits): bool
   return (
     head.durability === 'local' &&
     head.durabilityChosen !== true &&
-    (cluster.hasSeveralMachines() || cluster.hasThreeDisks?.() === true)
+    (cluster.hasSeveralMachines() || cluster.outlastsDisk?.() === true)
   );
 }
 

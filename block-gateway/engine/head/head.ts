@@ -98,7 +98,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly createdUs: number;
   readonly state: HeadState;
   readonly durability: Durability;
-  /** Otherwise `local` becomes `replicated` on several machines or three disks. */
+  /** Otherwise `local` becomes `replicated` once the replicas outlast a disk. */
   readonly durabilityChosen?: boolean;
   /** Permanently read-only. */
   readonly sealed?: boolean;

@@ -11,7 +11,7 @@ async function start(request: Partial<CreateVolume>, settings: Partial<BlockGate
   const cloud = { machines: 1, disks: 1 };
   const traits = {
     hasSeveralMachines: () => cloud.machines > 1,
-    hasThreeDisks: () => cloud.disks >= 3,
+    outlastsDisk: () => cloud.disks >= 3,
   };
   const { volumes } = await world.start(traits);
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 2 ** 20, ...request });

@@ -23,7 +23,7 @@ import {
   regionOption,
   repeated,
 } from '../options.ts';
-import { passText, renderRingPlan, renderRingProgress } from './ring-text.ts';
+import { passText, renderRingPlan, renderRingProgress, replicaLines } from './ring-text.ts';
 
 type ClassChoice = 'ssd' | 'hdd' | 'auto';
 
@@ -32,7 +32,7 @@ interface ChangeOptions extends OutputOptions {
   readonly class?: Readonly<Record<string, ClassChoice>>;
   readonly drain: readonly string[];
   readonly remove: readonly string[];
-  readonly replicas?: number;
+  readonly replicas?: number | 'auto';
   readonly rate?: number;
   readonly wait?: boolean;
   readonly force?: boolean;
@@ -60,8 +60,8 @@ export function ringChangeCommands(): Command[] {
     .action(async (options: ChangeOptions) => {
       const plan = await call(folderOf(options), 'ring-apply', requestOf(options));
       const moved = plan.replicas_moved + (plan.fragments_moved ?? 0);
-      if (options.json !== true && moved === 0 && plan.lowers === undefined && !plan.classes)
-        print('No replica has to move.');
+      const isOfNote = plan.lowers || plan.classes || replicaLines(plan).length > 0;
+      if (options.json !== true && moved === 0 && !isOfNote) print('No replica has to move.');
       else show(options, plan);
       if (options.wait === true)
         await waitForRingChange(options, { remove: options.remove, drain: options.drain });
@@ -133,7 +133,11 @@ function withChangeOptions(command: Command, about: string): Command {
       repeated,
       [],
     )
-    .option('--replicas <n>', 'number of replicas', numberArgument(1, 16))
+    .option(
+      '--replicas <n>',
+      'a fixed number of replicas, or auto for one on each disk, up to three',
+      (text) => (text === 'auto' ? text : numberArgument(1, 16)(text)),
+    )
     .option(
       '--rate <bytes>',
       'bytes per second, for the estimate (default: replicator.copyBytesPerSecond, or 100 MiB)',

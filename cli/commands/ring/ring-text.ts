@@ -11,10 +11,11 @@ export function renderRingPlan(plan: RingPlan): string {
   ];
   const classes = (plan.classes ?? []).map(renderClass);
   if (plan.replicas_moved + fragments === 0)
-    return [warning[0] ?? 'Nothing would move.', ...classes].join('\n');
+    return [...replicaLines(plan), warning[0] ?? 'Nothing would move.', ...classes].join('\n');
   const { exposure } = plan;
   const rate = `${renderBytes(plan.bytes_per_second)}/s`;
   const lines = [
+    ...replicaLines(plan),
     `${plan.replicas_moved} replicas of ${plan.partitions_touched} of ${plan.partitions} partitions${fragments > 0 ? ` and ${fragments} entries of fragment tables` : ''} move: ${renderBytes(plan.bytes)}, ${renderTime(plan.seconds)} at ${rate}, in ${plan.waves} waves`,
     `balance ${plan.balance_before.toFixed(2)} % → ${plan.balance_after.toFixed(2)} %`,
     `${exposure.in_motion_max} replica of a partition moves at a time; meanwhile it needs ${exposure.majority_while_moving} of its ${exposure.owners_while_moving} owners`,
@@ -56,6 +57,23 @@ export function renderRingPlan(plan: RingPlan): string {
   for (const { from, to, bytes } of plan.links)
     lines.push(`${from} → ${to}: ${renderBytes(bytes)}`);
   return lines.join('\n');
+}
+
+export function replicaLines({ replicas }: RingPlan): string[] {
+  if (replicas === undefined) return [];
+  const { before, after, limit } = replicas;
+  const lines: string[] = [];
+  if (after !== before)
+    lines.push(
+      `The number of replicas ${after > before ? 'rises' : 'falls'} from ${before} to ${after}.`,
+    );
+  if (after !== before && after === 2)
+    lines.push('Both replicas are needed to serve data, and either can restore the other.');
+  if (limit !== undefined)
+    lines.push(
+      `The cloud keeps ${after} ${after === 1 ? 'replica' : 'replicas'}, because with ${limit.wanted} ${limit.because}. Add a disk or delete data, then run \`pileus ring apply\`.`,
+    );
+  return lines;
 }
 
 function renderClass({

@@ -150,7 +150,7 @@ export const retentionOption = (): Option =>
 export const durabilityOption = (): Option =>
   new Option(
     '--durability <kind>',
-    'whether a flush waits for the local disk or for the replicas (default: replicated with three disks or several machines)',
+    'whether a flush waits for the local disk or for the replicas (default: replicated once the data survives the loss of a disk)',
   ).choices(['local', 'replicated']);
 
 export const scheduleOption = (): Option =>

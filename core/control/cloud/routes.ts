@@ -18,7 +18,7 @@ const RingSpec = closedObject({
   weights: Type.Optional(Type.Record(Type.String({ maxLength: 6 }), Type.Number())),
   remove: Type.Optional(Type.Array(Name, { maxItems: 1000 })),
   retire: Type.Optional(Type.Array(Name, { maxItems: 1000 })),
-  replicas: Type.Optional(Type.Number()),
+  replicas: Type.Optional(Type.Union([Type.Number(), Type.Literal('auto')])),
   overload: Type.Optional(Type.Number()),
   bytes_per_second: Type.Optional(Type.Integer()),
   force: Force,

@@ -23,6 +23,7 @@ export function gatewayClusterTraits(
   };
   return {
     hasSeveralMachines: () => new Set(usedDevices(membership.map).map(machineOf)).size > 1,
-    hasThreeDisks: () => disksOf(membership.map) >= 3,
+    // Both of two replicas have every write, while two of three may share one of two disks.
+    outlastsDisk: () => disksOf(membership.map) >= (membership.map.ring.replicaCount === 2 ? 2 : 3),
   };
 }
