@@ -212,6 +212,11 @@ export interface RingRequest {
 }
 
 export interface Plan {
+  readonly replicas?: {
+    readonly before: number;
+    readonly after: number;
+    readonly limit?: { readonly wanted: number; readonly because: string };
+  };
   readonly kept_because?: string;
   readonly lowers?: string;
   readonly bytes: number;

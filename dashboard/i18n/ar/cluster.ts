@@ -149,6 +149,9 @@ export const cluster: PageWords['cluster'] = {
   },
   sharedFileSystem: 'تعرض الأجهزة التي تتشارك نظام ملفات حصصًا متساوية من مساحته المتاحة.',
   started: 'أُضيف الجهاز، وتُنقل البيانات إليه في الخلفية.',
+  replicasChange: (before, after) => `يتغير عدد النسخ المتماثلة من ${before} إلى ${after}.`,
+  replicasLimited: (wanted, cause) =>
+    `لا توجد مساحة كافية لرفع عدد النسخ المتماثلة إلى ${wanted}: ${cause}.`,
   keptBecause: (cause) => `تبقى مجلدات التجربة قيد الاستخدام أيضًا: ${cause}.`,
   neededBecause: (cause) => `تحتاج السحابة إلى هذا الجهاز: ${cause}. لتجنب ذلك أضف قرصًا آخر أولًا.`,
   applyAnyway: 'التطبيق رغم ذلك',

@@ -167,6 +167,9 @@ export const cluster: PageWords['cluster'] = {
   sharedFileSystem:
     'Geräte auf demselben Dateisystem zeigen je einen gleichen Teil seines freien Platzes.',
   started: 'Das Gerät wurde hinzugefügt und erhält im Hintergrund seine Daten.',
+  replicasChange: (before, after) =>
+    `Die Zahl der Replikate ändert sich von ${before} auf ${after}.`,
+  replicasLimited: (wanted, cause) => `Für ${wanted} Replikate fehlt der Platz: ${cause}.`,
   keptBecause: (cause) => `Auch die Ordner zum Ausprobieren bleiben in Gebrauch: ${cause}.`,
   neededBecause: (cause) =>
     `Die Cloud braucht dieses Gerät: ${cause}. Fügen Sie besser zuerst eine andere Festplatte hinzu.`,

@@ -158,6 +158,10 @@ export const cluster = {
   },
   sharedFileSystem: 'Devices that share a file system each show an equal part of its free space.',
   started: 'The device was added, and data is moving to it in the background.',
+  replicasChange: (before: number, after: number) =>
+    `The number of replicas changes from ${before} to ${after}.`,
+  replicasLimited: (wanted: number, cause: string) =>
+    `There is no room for ${wanted} replicas: ${cause}.`,
   keptBecause: (cause: string) => `The folders for trials stay in use too, because ${cause}.`,
   neededBecause: (cause: string) =>
     `The cloud needs this device: ${cause}. To avoid that, add another disk first.`,

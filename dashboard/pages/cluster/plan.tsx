@@ -68,6 +68,7 @@ export function PlanAnswer({
     );
   if (plan === undefined) return isAwaited ? <p class="muted">{w.loading} …</p> : null;
   const { short_of_copies, unwell, needed, policies_unusable } = plan.exposure;
+  const { before = 0, after = 0, limit } = plan.replicas ?? {};
   const rows = plan.devices.map((device) => ({ ...device, id: device.device }));
   return (
     <div class="stack">
@@ -78,6 +79,8 @@ export function PlanAnswer({
           [p.cloud.parts]: w.home.of(integer(plan.partitions_touched), integer(plan.partitions)),
         }}
       />
+      {after !== before && <p>{p.cluster.replicasChange(before, after)}</p>}
+      {limit && <p class="problem">{p.cluster.replicasLimited(limit.wanted, limit.because)}</p>}
       {plan.lowers && (
         <p class="problem">{plan.lowers.replace(/^./, (first) => first.toUpperCase())}.</p>
       )}
