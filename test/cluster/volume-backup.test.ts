@@ -26,6 +26,16 @@ test('`volume backup` says why it could not build on the earlier backup', async 
   expect(await backUp()).toMatch(/ full\n.*\nNot incremental: An object of the backup was deleted/);
 });
 
+test('a backup that is marked as damaged is listed so, and displaces no sound one', async () => {
+  await cloud.pileus(['volume', 'create', '--name', 'marked', '--size', '16MiB']);
+  const backUp = () => cloud.pileus(['volume', 'backup', 'marked', '--to', folder]);
+  await backUp();
+  fs.writeFileSync(join(folder, (await backUp()).split(' ')[0] ?? '', 'manifest.damaged'), '');
+  await cloud.pileus(['volume', 'backup-prune', 'marked', '--from', folder, '--keep-last', '1']);
+  const listed = await cloud.pileus(['volume', 'backups', 'marked', '--from', folder, '--json']);
+  expect(JSON.parse(listed)).toMatchObject([{ state: 'complete' }, { state: 'damaged' }]);
+});
+
 test('a backup in S3 is pruned, verified, and restored by its passphrase in another cloud', async () => {
   const other = await startStorage('volume-backup-target', { cloud: { partPower: 4 } });
   onTestFinished(() => other.remove());

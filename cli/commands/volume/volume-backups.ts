@@ -100,7 +100,9 @@ function listCommand(): Command {
   return commandAtPlace('backups', 'list the backups in a place')
     .argument('[volume]', 'id or name')
     .action(async (volume: string | undefined, { json }: PlaceOptions, command: Command) => {
-      const listed = await callAtPlace(command, 'volume-backup-list', { volume });
+      const listed = (await callAtPlace(command, 'volume-backup-list', { volume })).map(
+        (one): ListedBackup => (one.hasDamage ? { ...one, state: 'damaged' } : one),
+      );
       const head = ['volume', 'name', 'created', 'size', 'sent', 'state', 'backup'];
       print(json === true ? listed : renderTable(head, listed.map(rowOf)));
     });
@@ -113,7 +115,7 @@ const rowOf = (one: ListedBackup): string[] => [
   ...[one.sizeBytes, one.shippedBytes].map((bytes) =>
     bytes === undefined ? '-' : renderBytes(bytes),
   ),
-  one.hasDamage ? 'damaged' : one.state,
+  one.state,
   one.backup,
 ];
 

@@ -32,6 +32,20 @@ test('a retention keeps its periods, the newest, what those need, and what it ca
     expect(() => plan(none)).toThrow(withCode('bad-arguments'));
 });
 
+test('a backup with damaged data displaces no sound one', () => {
+  /** Capitals are damaged. */
+  const plan = (series: string, keep: object) => {
+    const listed = [...series].map((id, day) =>
+      backup(id, day, id < 'a' ? { hasDamage: true } : {}),
+    );
+    return planBackupPruning(listed, keep, 200 * dayUs).join('');
+  };
+  for (const keep of [{ keepLast: 2 }, { keep: 'daily=2' }]) {
+    const plans = ['abcDEF', 'aBcDe', 'ABC', 'Abc'].map((series) => plan(series, keep));
+    expect(plans).toEqual(['a', 'aB', '', 'A']);
+  }
+});
+
 test('a backup is named by IDs or names, and never guessed', async () => {
   const listed = [
     backup('a', 0, { name: 'first' }),

@@ -76,7 +76,10 @@ async function match(backups: Lister, place: BackupPlace, given: string | undefi
   throw new Failure('missing', 'backup-missing', message);
 }
 
-/** For the backups of one volume. The newest stays, as do those that are not complete. */
+/**
+ * For the backups of one volume. The newest stays, as do those that are not complete. A backup with
+ * damaged data takes the place of no sound one, and goes only once a sound one has followed it.
+ */
 export function planBackupPruning(
   listed: readonly ListedBackup[],
   { keep, keepLast }: { readonly keep?: string; readonly keepLast?: number },
@@ -90,10 +93,18 @@ export function planBackupPruning(
   const complete = listed
     .filter(({ state }) => state === 'complete')
     .map((one) => ({ ...one, created_at_us: one.createdUs ?? 0 }));
+  const surplusOf = (series: typeof complete) => {
+    const surplus = new Set(schedule === undefined ? series : planPruning(schedule, series, nowUs));
+    for (const one of series.slice(-(keepLast ?? 1))) surplus.delete(one);
+    return surplus;
+  };
+  const isSound = (one: ListedBackup) => one.hasDamage !== true;
+  const [ofAll, ofSound] = [surplusOf(complete), surplusOf(complete.filter(isSound))];
   const unwanted = new Set(
-    schedule === undefined ? complete : planPruning(schedule, complete, nowUs),
+    complete
+      .slice(0, complete.findLastIndex(isSound) + 1)
+      .filter((one) => (isSound(one) ? ofSound : ofAll).has(one)),
   );
-  for (const one of complete.slice(-(keepLast ?? 1))) unwanted.delete(one);
   const needed = new Set(complete.flatMap((one) => (unwanted.has(one) ? [] : (one.needs ?? []))));
   return [...unwanted].map(({ backup }) => backup).filter((backup) => !needed.has(backup));
 }
