@@ -116,6 +116,15 @@ test('a server keeps every undo point until it is deleted, and refuses a revert 
   expect(await points()).toEqual(disks);
   expect(disks.filter((id) => cloud.disks.kept.has(id))).toEqual(disks);
   await (await newServer()).undo(disks[0] ?? '', 400);
+  const unwanted = `${path}/undo-points/${disks[1]}`;
+  await ask(403, 'DELETE', unwanted, undefined, 'reader');
+  await ask(404, 'DELETE', `${(await newServer()).path}/undo-points/${disks[1]}`);
+  await ask(204, 'DELETE', unwanted);
+  await cloud.reconcile();
+  expect(disks.filter((id) => !cloud.disks.kept.has(id))).toEqual([disks[1]]);
+  properties.instance_uuid = path.slice('/servers/'.length);
+  await revert();
+  expect(await points()).toHaveLength(16);
   await undo(disks[0] ?? '');
   await ask(204, 'DELETE', path);
   expect(disks.filter((id) => cloud.disks.kept.has(id))).toEqual([]);

@@ -3,9 +3,9 @@
  * replaces as an *undo point*. Undoing it is a rebuild from that disk, and so a revert itself.
  */
 import { undoPeriodS } from '#core/api';
-import { deleteRows, findRows, sortedRows } from '#core/state';
+import { deleteRows, findRows, sortedRows, updateRows } from '#core/state';
 import type { ComputeCore, Db, Tx } from './core.ts';
-import { refused } from './failures.ts';
+import { notFound, refused } from './failures.ts';
 import type { ServerRow, UndoPointRow } from './tables.ts';
 import { ignoreMissing } from './workflows/missing.ts';
 
@@ -55,8 +55,15 @@ export async function refuseFurtherUndoPoint(
   const next = points.at(-pointsMax - spare);
   if (next === undefined) return;
   throw refused(
-    `Server ${serverId} was reverted ${points.length} times within a day, and has no room for another undo point. Retry after ${new Date(next.expires_at_us / 1000).toISOString()}, or create a new server from the snapshot.`,
+    `Server ${serverId} has ${points.length} undo points, and no room for another. Retry after ${new Date(next.expires_at_us / 1000).toISOString()}, or delete undo points in the dashboard or with DELETE /servers/${serverId}/undo-points/ID.`,
   );
+}
+
+/** At its owner's request. `deleteExpiredUndoPoints` frees the disk once no operation needs it. */
+export async function expireUndoPoint(core: ComputeCore, serverId: string, id: string) {
+  if (!(await listUndoPoints(core, core.db, serverId)).some((one) => one.id === id))
+    throw notFound('Undo point', id);
+  await updateRows(core.db, 'compute_undo_point', { id }, { expires_at_us: 0 });
 }
 
 /** A server's running operation may be reading one, or may yet return to it. */

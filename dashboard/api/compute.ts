@@ -213,6 +213,10 @@ export const serverUndoPoints = async (id: string): Promise<readonly UndoPoint[]
   (await callCompute<{ undo_points: readonly UndoPoint[] }>('GET', `/servers/${id}/undo-points`))
     .undo_points;
 
+export async function deleteServerUndoPoint(serverId: string, id: string): Promise<void> {
+  await callCompute('DELETE', `/servers/${serverId}/undo-points/${id}`);
+}
+
 export async function runServerAction<T = undefined>(
   id: string,
   action: string,

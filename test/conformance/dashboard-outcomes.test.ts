@@ -134,6 +134,11 @@ test('a resize offers flavors that fit, and its revert asks and restores the dis
   await person.button('Revert to snapshot').first().click();
   await person.submit();
   await person.button('Undo revert').waitFor();
+  await isIdle('db');
+  const point = person.page.getByRole('listitem').filter({ hasText: 'Before the revert' });
+  await point.getByRole('button', { name: 'Delete' }).click();
+  await person.submit();
+  await point.waitFor({ state: 'detached' });
   const images = await list('/image/v2/images');
   expect(Math.max(...images.map((one) => Number(one.virtual_size)))).toBe(2 ** 30);
 });

@@ -1,9 +1,10 @@
 /** `/servers/{id}/undo-points`, an extension: the disks that the server's reverts have replaced. */
 import type { Route } from '#core/api';
-import { type ComputeCaller, compute } from '../../caller.ts';
+import { type ComputeCaller, compute, parameter } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';
-import { listUndoPoints } from '../../undo-points.ts';
+import { expireUndoPoint, listUndoPoints } from '../../undo-points.ts';
+import { refuseLocked } from './servers.ts';
 
 const timeOf = (us: number): string => new Date(Math.floor(us / 1000)).toISOString();
 
@@ -20,6 +21,16 @@ export function serverUndoPointRoutes(core: ComputeCore): Route<ComputeCaller>[]
           expires_at: timeOf(expires_at_us),
         }));
         return { body: { undo_points } };
+      },
+    }),
+    compute.delete('/servers/:server_id/undo-points/:point_id', {
+      policy: 'os_compute_api:servers:rebuild',
+      target: serverTarget(core),
+      handle: async (request) => {
+        const server = await serverInPath(core, request);
+        refuseLocked(request, server);
+        await expireUndoPoint(core, server.id, parameter(request, 'point_id'));
+        return { status: 204 };
       },
     }),
   ];

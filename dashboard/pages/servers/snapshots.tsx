@@ -1,6 +1,11 @@
 /** A server's snapshots, and the states before its reverts. */
 
-import { runServerAction, type Server, serverUndoPoints } from '../../api/compute.ts';
+import {
+  deleteServerUndoPoint,
+  runServerAction,
+  type Server,
+  serverUndoPoints,
+} from '../../api/compute.ts';
 import { type Image, images } from '../../api/images.ts';
 import type { UndoPoint } from '../../api/volumes/volumes.ts';
 import { Button } from '../../components/button.tsx';
@@ -9,7 +14,7 @@ import { confirmAction } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { formatDateTime, inlineName, moment } from '../../i18n/index.ts';
+import { formatDateTime, inlineName, moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
@@ -32,6 +37,11 @@ export function Snapshots({ server }: { readonly server: Server }) {
     ask(p.server.goBack, created_at, () => runServerAction(server.id, 'rebuild', { imageRef: id }));
   const undo = ({ id, created_at }: UndoPoint) =>
     ask(words.undo, created_at, () => runServerAction(server.id, 'pileus-undo-revert', { id }));
+  const remove = ({ id }: UndoPoint) =>
+    confirmAction(w.deleteNamed(words.beforeRevert), w.irreversible, async () => {
+      await deleteServerUndoPoint(server.id, id);
+      await source.refresh();
+    });
   const canMake = server.status === 'ACTIVE' || server.status === 'SHUTOFF';
   const isBusy = server['OS-EXT-STS:task_state'] !== null;
   const make = async () => {
@@ -57,9 +67,14 @@ export function Snapshots({ server }: { readonly server: Server }) {
               <br />
               <small>{words.keptUntil(formatDateTime(point.expires_at))}</small>
             </span>
-            <Button disabled={isBusy} do={() => undo(point)}>
-              {words.undo}
-            </Button>
+            <div class="actions">
+              <Button disabled={isBusy} do={() => undo(point)}>
+                {words.undo}
+              </Button>
+              <Button icon="delete" disabled={isBusy} do={() => remove(point)}>
+                {w.delete}
+              </Button>
+            </div>
           </li>
         ))}
         {made.map((image) => (
