@@ -8,6 +8,7 @@ import { call, Problem, unless } from './http.ts';
 import {
   closedVersions,
   createSecurityGroup,
+  deleteGroupRule,
   deleteSecurityGroup,
   type FloatingIp,
   listNetworking,
@@ -48,24 +49,42 @@ export async function ensureAutomaticNetwork(): Promise<string> {
   return (await call<{ auto_allocated_topology: { id: string } }>(path)).auto_allocated_topology.id;
 }
 
-const opensOnlySsh = (group: SecurityGroup): boolean =>
+const letsAllOut = (group: SecurityGroup | undefined, ethertype: string): boolean =>
+  group?.security_group_rules.some(
+    (rule) =>
+      rule.direction === 'egress' &&
+      rule.ethertype === ethertype &&
+      !(rule.protocol || rule.remote_group_id || rule.remote_address_group_id) &&
+      (rule.remote_ip_prefix ?? '/0').endsWith('/0'),
+  ) === true;
+
+/** Beyond what the group `default` allows, which a new server also joins. */
+const opensOnlySsh = (group: SecurityGroup, base: SecurityGroup | undefined): boolean =>
   !closedVersions(group, 22).includes('IPv4') &&
   group.security_group_rules.every(
-    ({ direction, protocol, port_range_min, port_range_max }) =>
-      direction === 'egress' ||
-      (['tcp', '6'].includes(protocol ?? '') && port_range_min === 22 && port_range_max === 22),
+    ({ direction, ethertype, protocol, port_range_min, port_range_max }) =>
+      direction === 'egress'
+        ? letsAllOut(base, ethertype)
+        : ['tcp', '6'].includes(protocol ?? '') && port_range_min === 22 && port_range_max === 22,
   );
+
+/** A new group lets all traffic out, which would lift the limits of a server's other groups. */
+async function removeEgress(group: SecurityGroup): Promise<void> {
+  for (const { id, direction } of group.security_group_rules)
+    if (direction === 'egress') await deleteGroupRule(id);
+}
 
 /**
  * Servers share a group, since a project has few. One whose owner has changed what it admits keeps
  * its rules for its servers, and new ones get the next name.
  */
 export function sshGroupAmong(groups: readonly SecurityGroup[]): { name: string; exists: boolean } {
+  const base = groups.find((one) => one.name === 'default');
   for (let number = 1; ; number++) {
     const name = number === 1 ? sshGroup : `${sshGroup}-${number}`;
     const [group, namesake] = groups.filter((one) => one.name === name);
     if (group === undefined) return { name, exists: false };
-    if (!namesake && opensOnlySsh(group)) return { name, exists: true };
+    if (!namesake && opensOnlySsh(group, base)) return { name, exists: true };
   }
 }
 
@@ -75,6 +94,7 @@ export async function ensureSshGroup(): Promise<string> {
   if (exists) return name;
   const { security_group: group } = await createSecurityGroup({ name, description: '' });
   try {
+    await removeEgress(group);
     await openPort(group, 22);
   } catch (error) {
     await deleteSecurityGroup(group.id);
@@ -109,6 +129,7 @@ export async function openServerPort(
     const name = `server-${server.name}`.slice(0, 255);
     ({ security_group: group } = await createSecurityGroup({ name, description }));
   }
+  if (usersOf(group).length === 0) await removeEgress(group);
   await openPort(group, port);
   for (const { id, security_groups, port_security_enabled } of own)
     if (port_security_enabled !== false && !security_groups.includes(group.id))

@@ -199,6 +199,12 @@ test('a port is opened for one server alone, and Allow SSH opens no other', asyn
     await person.button(`Close tcp ${port}`).waitFor();
   }
   expect([await portsOf('shop'), await portsOf('twin')]).toEqual([3, 1]);
+  const ofShop = await list(`${servers}/${await idOf(servers, 'shop')}/os-security-groups`);
+  expect(ofShop).toHaveLength(3);
+  for (const { id } of ofShop.filter(({ name }) => name !== 'default')) {
+    const rules = await list(`/network/v2.0/security-group-rules?security_group_id=${id}`);
+    expect(new Set(rules.map(({ direction }) => direction))).toEqual(new Set(['ingress']));
+  }
   const groups = await list(`${servers}/${await idOf(servers, 'twin')}/os-security-groups`);
   const security_group_id = groups.find(({ name }) => name !== 'default')?.id;
   const range = { port_range_min: 443, port_range_max: 443 };
