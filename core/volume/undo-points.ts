@@ -73,5 +73,5 @@ export async function refuseUndoPoints(core: VolumeCore, volumeId: string): Prom
 
 function remedyOf(volumeId: string, point: EngineSnapshot | undefined): string {
   const expiry = new Date((point?.expiresUs ?? 0) / 1000).toISOString();
-  return `Retry after ${expiry}, or delete undo points in the dashboard or with DELETE /volumes/${volumeId}/undo-points/ID.`;
+  return `Retry after ${expiry}, or delete undo points in the dashboard, with pileus volume snapshot-delete, or with DELETE /volumes/${volumeId}/undo-points/ID.`;
 }

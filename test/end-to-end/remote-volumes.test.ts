@@ -56,6 +56,8 @@ test('several volumes get a snapshot together, and return to it', async () => {
   await io(uri, 'read -P 7 5M 64k');
   await volume('revert', 'web-2', '--snapshot', undo.snapshot);
   await io(uri, 'read -P 9 5M 64k');
+  await volume('snapshot-delete', 'web-2', undo.snapshot);
+  expect(await volume('snapshots', 'web-2')).not.toContain(undo.snapshot);
 });
 
 test("the operator's command takes snapshots together, and clones into a project", async () => {

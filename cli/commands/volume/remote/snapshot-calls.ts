@@ -34,10 +34,9 @@ export const snapshotCalls: RemoteCalls = {
   'volume-snapshot-delete': {
     takes: ['volume', 'snapshot'],
     async run(cloud, { volume, snapshot }) {
-      const { id, expiresUs } = await cloud.getSnapshot(await cloud.get(volume), snapshot);
-      if (expiresUs === undefined) return await cloud.api.delete('snapshot', id);
-      const message = `${id} is the state before a revert, and expires at ${isoOf(expiresUs)}. Only the operator can delete it earlier`;
-      throw new Failure('denied', 'needs-operator', message);
+      const found = await cloud.getSnapshot(await cloud.get(volume), snapshot);
+      if (found.state !== 'undo') return await cloud.api.delete('snapshot', found.id);
+      await cloud.api.send('DELETE', `volumes/${found.volume}/undo-points/${found.id}`);
     },
   },
   'volume-revert': {
