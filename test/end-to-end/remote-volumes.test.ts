@@ -100,7 +100,12 @@ test("it has the credential's rights and quotas, and no others", async () => {
   const kept = await volume('delete', 'web-1', '--cascade', '--json');
   expect(await volume('list', '--deleted', '--json')).toEqual([kept]);
   expect(await volume('undelete', 'web-1', '--json')).toMatchObject({ state: 'available' });
-  await volume('delete', 'web-1', '--cascade', '--now');
+  await volume('delete', 'web-1', '--cascade');
+  const { id: successor } = await volume('create', 'web-1', '--size', '1GiB', '--json');
+  const { name } = await volume('undelete', 'web-1', '--json');
+  expect(await volume('show', 'web-1', '--json')).toMatchObject({ id: successor });
+  expect(await volume('show', name, '--json')).toMatchObject({ id: kept.id });
+  for (const one of ['web-1', name]) await volume('delete', one, '--cascade', '--now');
   await refusal('undelete', 'web-1');
   const listed = await volume('list', '--json');
   expect(listed).toMatchObject([{ name: 'base' }, { name: 'copy' }, { name: 'web-2' }]);

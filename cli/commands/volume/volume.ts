@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { applyInstallSetting } from '#common/system/environment';
 import { ensurePackages, packagesFor } from '#common/system/packages';
+import type { VolumeSummary } from '#core/control/calls/call-results';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
@@ -19,6 +20,7 @@ import {
   print,
   sizeArgument,
 } from '../options.ts';
+import { printableLine } from '../printable.ts';
 import { libvirtCommands } from './libvirt/libvirt-commands.ts';
 import { mountCommands } from './mount/mount-commands.ts';
 import { printDeleted, printDeletedVolumes, printVolume, printVolumes } from './print-volume.ts';
@@ -200,6 +202,18 @@ function undeleteCommand(): Command {
   return cloudCommand('undelete', 'bring back a deleted volume, with its snapshots')
     .argument('<volume>', 'id or name, as in volume list --deleted')
     .action(async (volume: string, options: OutputOptions) => {
-      printVolume(await volumeCall(options, 'volume-undelete', { volume }), options.json);
+      const back = await volumeCall(options, 'volume-undelete', { volume });
+      printVolume(await withFreeName(options, back), options.json);
     });
+}
+
+/** Two volumes of one name would fail every command that uses it. A refusal could cost the data. */
+async function withFreeName(options: OutputOptions, back: VolumeSummary): Promise<VolumeSummary> {
+  const all = await volumeCall(options, 'volume-list', { project: back.project_id });
+  if (!all.some(({ id, name }) => id !== back.id && name === back.name)) return back;
+  const name = `${[...back.name].slice(0, 50).join('')}-${back.id.slice(0, 8)}`;
+  const renamed = await volumeCall(options, 'volume-set', { volume: back.id, name });
+  const note = `Another volume is named ${back.name} now, so this one is named ${name}.`;
+  process.stderr.write(`${printableLine(note)}\n`);
+  return renamed;
 }
