@@ -216,7 +216,7 @@ const openLists: readonly OpenLists[] = [
       '/rating/v2': 'summary dataframes',
       '/alarming/v2': 'alarms quotas',
       '/load-balancer/v2/lbaas': 'loadbalancers listeners pools healthmonitors l7policies quotas',
-      '/control/v1': 'operations events search usage',
+      '/control/v1': 'operations events search usage credentials',
       '/volume/v3':
         'volume-statistics ' +
         'volumes volumes/detail volumes/summary snapshots snapshots/detail attachments attachments/detail backups ' +
