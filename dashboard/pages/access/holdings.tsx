@@ -34,12 +34,24 @@ function holderOf({ holder }: HeldCredential): string {
 const scopeOf = ({ volume, bucket, object, project }: HeldCredential): string =>
   volume ?? (bucket === null ? project : [bucket, object ?? []].flat().join('/'));
 
+const labelOf = ({ kind, id, name }: HeldCredential): string =>
+  name ?? (kind === 's3-key' || kind === 'iam-key' ? id : '');
+
+type Row = HeldCredential & { readonly label: string };
+
+/** The table's filter reads `name`, and must also find a bucket, a volume or a holder. */
+const rowOf = (one: HeldCredential): Row => ({
+  ...one,
+  label: labelOf(one),
+  name: [scopeOf(one), holderOf(one), labelOf(one)].join(' ').trim(),
+});
+
 export function Holdings({ kind, ...scope }: CredentialScope & { readonly kind?: 'share-link' }) {
   const key = JSON.stringify([scope, accessChanges.value]);
   const [all, source] = useLoaded(key, () => listCredentials(scope));
   return (
-    <Table<HeldCredential>
-      rows={all?.filter((one) => kind === undefined || one.kind === kind)}
+    <Table<Row>
+      rows={all?.filter((one) => kind === undefined || one.kind === kind).map(rowOf)}
       source={source}
       hasFilter={kind === undefined}
       empty={kind ? ['link', p.access.noLinks] : ['key', p.access.noHoldings]}
@@ -48,11 +60,8 @@ export function Holdings({ kind, ...scope }: CredentialScope & { readonly kind?:
         ...(kind
           ? []
           : [
-              textColumn<HeldCredential>(p.access.kind, (row) => p.access.kinds[row.kind]),
-              textColumn<HeldCredential>(
-                w.name,
-                (row) => row.name ?? (/^(s3|iam)-key/.test(row.kind) ? row.id : ''),
-              ),
+              textColumn<Row>(p.access.kind, (row) => p.access.kinds[row.kind]),
+              textColumn<Row>(w.name, (row) => row.label),
             ]),
         textColumn(p.access.holder, holderOf),
         {
