@@ -63,6 +63,23 @@ export interface AnswerCost<T> {
 export const buildAnswer = <T>(build: () => Promise<T>, cost: AnswerCost<NoInfer<T>>): Promise<T> =>
   currentTransfer()?.build(build, cost) ?? build();
 
+/**
+ * Call it before a listing waits for a foreign store. All such listings count as one tenant of the
+ * workspace, so a store that stalls leaves the reserve to the others.
+ */
+export const beginForeignListing = (): Promise<void> | undefined =>
+  currentTransfer()?.moveWork(foreignTenant);
+
+const foreignTenant = 'foreign stores';
+
+/** A build's part of the workspace. */
+interface Work {
+  readonly bytes: number;
+  /** Undefined while the build waits for its part. */
+  tenant: string | undefined;
+  isDone: boolean;
+}
+
 /** What a transfer needs of its thread's budget. */
 export interface TransferBudget {
   readonly clock: Clock;
@@ -82,7 +99,7 @@ export class Transfer {
   private held: { readonly tenant: string; readonly bytes: number } | undefined;
   private waiting: Promise<void> | undefined;
   private onWait: (() => void) | undefined;
-  private isBuilding = false;
+  private work: Work | undefined;
   private isEnded = false;
 
   constructor(budget: TransferBudget, tenant: string) {
@@ -146,13 +163,25 @@ export class Transfer {
 
   /** An answer that is built for another one is a part of that one's work. */
   async build<T>(build: () => Promise<T>, cost: AnswerCost<T>): Promise<T> {
-    if (this.isEnded || this.isBuilding) return await build();
+    if (this.isEnded || this.work !== undefined) return await build();
     for (;;) {
       const built = await this.tryBuild(build, cost);
       if (typeof built === 'object') return built.answer;
       // The margin keeps a growing answer from being built again and again.
       await this.need(Math.ceil(1.25 * built));
     }
+  }
+
+  /** Charges the running build to another tenant, and holds none of the workspace meanwhile. */
+  async moveWork(tenant: string): Promise<void> {
+    const { work, budget } = this;
+    if (work?.tenant === undefined || work.tenant === tenant) return;
+    this.leaveWorkspace(work);
+    if (!budget.workspace.tryEnter(tenant, work.bytes))
+      await this.wait(budget.workspace, tenant, work.bytes);
+    work.tenant = tenant;
+    // Another branch of the build may have failed.
+    if (work.isDone) this.leaveWorkspace(work);
   }
 
   end(): void {
@@ -171,7 +200,8 @@ export class Transfer {
     const bytes = fitting(budget.workspace, workBytes);
     if (bytes > 0 && !budget.workspace.tryEnter(tenant, bytes))
       await this.wait(budget.workspace, tenant, bytes);
-    this.isBuilding = bytes > 0;
+    const work = bytes > 0 ? { bytes, tenant, isDone: false } : undefined;
+    this.work = work;
     try {
       const answer = await build();
       const answerBytes = bytesOf(answer);
@@ -179,9 +209,17 @@ export class Transfer {
       budget.noteUsed(answerBytes);
       return this.tryGrow(answerBytes) ? { answer } : answerBytes;
     } finally {
-      this.isBuilding = false;
-      if (bytes > 0) budget.workspace.leave(tenant, bytes);
+      this.work = undefined;
+      if (work !== undefined) {
+        work.isDone = true;
+        this.leaveWorkspace(work);
+      }
     }
+  }
+
+  private leaveWorkspace(work: Work): void {
+    if (work.tenant !== undefined) this.budget.workspace.leave(work.tenant, work.bytes);
+    work.tenant = undefined;
   }
 
   private tryGrow(bytesWanted: number): boolean {

@@ -1,4 +1,5 @@
 /** The operations that differ in a container that is being imported. */
+import { beginForeignListing } from '#common';
 import { openEncrypted } from '../blobs/stored-object.ts';
 import type { ContainerService } from '../containers/container-service.ts';
 import type {
@@ -77,11 +78,16 @@ export function importingService(
     link: (source, target) => beforeSharing([source]).then(() => objects.link(source, target)),
     lend: (request) => beforeSharing(request.sources).then(() => objects.lend(request)),
     hold: (request) => beforeSharing(request.sources).then(() => objects.hold(request)),
-    list: (container, request) =>
-      mergeObjects(open({ container }), request, () => containers.list(container, request)),
-    listVersions: (container, request) =>
-      mergeVersions(open({ container }), request, (range) =>
+    list: async (container, request) => {
+      await beginForeignListing();
+      const listLocal = () => containers.list(container, request);
+      return await mergeObjects(open({ container }), request, listLocal);
+    },
+    listVersions: async (container, request) => {
+      await beginForeignListing();
+      return await mergeVersions(open({ container }), request, (range) =>
         containers.listVersions(container, range),
-      ),
+      );
+    },
   };
 }
