@@ -8,7 +8,7 @@ import {
   sourceFailureCode,
 } from '#objects';
 import { isReclaimingSpace } from '#quorum';
-import { element, plainDocument } from '../xml/write.ts';
+import { element, label, plainDocument } from '../xml/write.ts';
 import { errorTable, type S3Code } from './error-table.ts';
 import { S3Failure } from './s3-failure.ts';
 
@@ -158,10 +158,10 @@ export interface S3ErrorContext {
 }
 
 export function errorDocument(error: RenderedError, context: S3ErrorContext): string {
-  const details = Object.entries(error.details).map(([name, value]) => element(name, value));
+  const details = Object.entries(error.details).map(([name, value]) => label(name, value));
   const inner =
     element('Code', error.code) +
-    element('Message', error.message) +
+    label('Message', error.message) +
     details.join('') +
     element('Resource', context.resource) +
     element('RequestId', context.requestId) +

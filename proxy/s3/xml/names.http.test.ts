@@ -20,6 +20,14 @@ test('such a container is only in the lists that are not XML', async () => {
   expect(await (await swift('GET', '?format=json')).json()).toHaveLength(4);
 });
 
+test('an error about such a key can be parsed', async () => {
+  const world = await startS3TestServer();
+  onTestFinished(() => world.close());
+  await send(world, { method: 'PUT', path: '/files' });
+  const answer = await send(world, { path: '/files/a%1Bb' });
+  expect([texts(answer, 'Code'), texts(answer, 'Key')]).toEqual([['NoSuchKey'], ['a\ufffdb']]);
+});
+
 test('a label has a replacement for each forbidden character', () => {
   expect(label('A', '\x1b<\u{1f600}\ud800')).toBe('<A>\ufffd&lt;\u{1f600}\ufffd</A>');
 });
