@@ -126,7 +126,7 @@ export const fixtures: Readonly<Record<Fixture, () => readonly Request[]>> = {
   buckets: () => times(2000, (at) => swift(`PUT /${inPath(at, 256)}`)),
   users: () =>
     times(1000, (at) =>
-      iam({ Action: 'CreateUser', UserName: `u${at}`, Path: `/${named(0, 500)}/` }),
+      iam({ Action: 'CreateUser', UserName: `u${at}`, Path: `/${'p'.repeat(500)}/` }),
     ),
   roles: () =>
     times(1000, (at) =>
