@@ -58,16 +58,12 @@ interface Progress {
   epoch: number;
   /** The devices whose machines have failed this write as its owner. */
   readonly lostOwners: number[];
-  /** When each attempt began. */
-  readonly startsMs: number[];
 }
 
 /** An attempt that has taken effect. */
 interface Done extends Pick<WriteOutcome, 'version'> {
   readonly reply: AttemptOutcome;
 }
-
-const leadUsMax = 100_000;
 
 export class RowWriter {
   private readonly parts: RowWriterParts;
@@ -91,12 +87,12 @@ export class RowWriter {
     const { allow, frees, resume } = options;
     const resumed = resume && (await this.resume(key, resume));
     if (resumed !== undefined) return { version: resumed, ...previousOf(resume) };
-    const progress: Progress = { epoch: key.epoch ?? 0, lostOwners: [], startsMs: [] };
+    const progress: Progress = { epoch: key.epoch ?? 0, lostOwners: [] };
     for (let attempt = 0; attempt < core.settings.writeAttemptsMax; attempt++) {
       // The first retry needs no backoff: the conflicting write has finished.
       if (attempt > 1) await core.backOff(attempt);
       if (this.owners.isTakenOver(key)) return this.writeAfterReading(key, value, options);
-      const version = this.nextVersion(key, progress);
+      const version = core.versions.next(key, progress.epoch);
       allow?.(version);
       const write = withReserve(uncopiedWriteOf(key, version, value), frees);
       const done = await this.attempt(attempt > 0 ? { ...write, hasLost: true } : write, progress);
@@ -161,7 +157,7 @@ export class RowWriter {
         changed: true,
         ...previousOf(resume),
       };
-    const progress: Progress = { epoch: key.epoch ?? 0, lostOwners: [], startsMs: [] };
+    const progress: Progress = { epoch: key.epoch ?? 0, lostOwners: [] };
     let { seen, hasLost = false } = options;
     let expected: Version | undefined;
     for (let attempt = 0; attempt < core.settings.updateAttemptsMax; attempt++) {
@@ -173,8 +169,7 @@ export class RowWriter {
       hasLost ||= expected !== undefined && !sameVersion(present, expected);
       expected = present;
       core.versions.observe(key, present);
-      progress.epoch = Math.max(progress.epoch, epochOf(present));
-      const version = this.nextVersion(key, progress);
+      const version = core.versions.next(key, Math.max(progress.epoch, epochOf(present)));
       const previous = liveRow(row);
       const next = change(previous, row?.deleted === true ? present : undefined, version);
       if (next === 'keep' || (next === 'delete' && previous === undefined))
@@ -187,20 +182,6 @@ export class RowWriter {
     throw contended(key);
   }
 
-  /**
-   * A rival with another owner and a faster clock takes newer versions while each attempt is on its
-   * way. After two losses, the version therefore leads by twice the time of the last attempt.
-   */
-  private nextVersion(key: RowKey, { epoch, startsMs }: Progress): Version {
-    const { versions, clock } = this.parts.core;
-    const version = versions.next(key, epoch);
-    const lastMs = startsMs.length < 2 ? undefined : startsMs.at(-1);
-    if (lastMs === undefined) return version;
-    const leadUs = Math.min(leadUsMax, Math.round(2000 * (clock.monotonicMs() - lastMs)));
-    versions.observe(key, { ...version, timeUs: version.timeUs + leadUs });
-    return versions.next(key, epoch);
-  }
-
   /** Steps 2 and 3. Undefined if the attempt can never take effect. */
   private async attempt(
     attempt: RowAttempt,
@@ -211,7 +192,6 @@ export class RowWriter {
     const { key, version, expected } = attempt;
     const { placement } = core;
     const startedMs = core.clock.monotonicMs();
-    progress.startsMs.push(startedMs);
     const remote = this.owners.find(key, progress.lostOwners);
     const reply = await (remote ? this.owners.send(remote, attempt) : owner.writeRow(attempt));
     if (remote !== undefined && 'isOwnerLost' in reply)
