@@ -15,8 +15,8 @@ export interface RowAttempt extends RowWrite {
  * - `refused`: no replica has accepted the attempt. The row has another version than the expected
  *   one, or `by` is newer than the attempt.
  * - `open`: a minority may have accepted the attempt. If another replica had a higher fence,
- *   `acceptedBy` lists those that are known to have accepted it. With `lacksSpace`, too many
- *   replicas are full for any attempt to succeed.
+ *   `acceptedBy` lists those that are known to have accepted it. With `lacksSpace`, no majority of
+ *   the replicas is both reachable and has space.
  */
 export type AttemptOutcome =
   | {

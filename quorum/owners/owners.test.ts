@@ -1,5 +1,5 @@
 /** Writers of one row on three members. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import type { RowChange } from '../tables.ts';
@@ -113,6 +113,37 @@ test('without a quorum, all writers of a row fail within one timeout', async () 
   );
   expect(await world.run(Promise.all(writes))).toEqual(writes.map(() => withCode('no-quorum')));
   expect(world.clock.monotonicMs()).toBeLessThan(6000);
+});
+
+describe.each([[[1]], [[0, 1]]])('with one member down and the devices %j full', (full) => {
+  async function crowded() {
+    const scene = start();
+    await scene.world.run(scene.tables(0).put(ref, rowOf('old')));
+    for (const at of full) scene.world.device(at).memory.setState('full');
+    scene.world.device(2).faults.down = true;
+    return scene;
+  }
+  const large = rowOf('x'.repeat(1000));
+
+  test('a refused write takes nothing from the reserve', async () => {
+    const { world, tables } = await crowded();
+    const accepts = vi.spyOn(world.device(1).memory, 'acceptRow');
+    const failures = [
+      await thrownBy(world.run(tables(1).put({ ...ref, sort: 'b' }, large))),
+      await thrownBy(world.run(tables(1).update({ ...ref, sort: 'c' }, () => large))),
+    ];
+    expect(failures).toEqual([withCode('no-quorum'), withCode('no-quorum')]);
+    expect(accepts.mock.calls.map(([row]) => row.deleted || row.frees === true)).toEqual([
+      false,
+      false,
+    ]);
+  });
+
+  test('a deletion succeeds behind a refused write', async () => {
+    const { world, tables } = await crowded();
+    const both = [tables(0).put(ref, large), tables(0).delete(ref)].map(thrownBy);
+    expect(await world.run(Promise.all(both))).toEqual([withCode('no-quorum'), undefined]);
+  });
 });
 
 test('a distant writer is not starved by one on the owner', async () => {

@@ -17,6 +17,7 @@ import {
   type RowOwnerService,
   type Version,
 } from '#wire';
+import { isReply } from '../replica.ts';
 import { nameOf } from '../rows/row-key.ts';
 import { type AttemptParts, runAttempt } from './run-attempt.ts';
 
@@ -148,8 +149,9 @@ const isPlainValue = ({ expected, deleted }: RowAttempt): boolean =>
 const isOutdated = ({ version, expected = version }: RowAttempt, last: Version): boolean =>
   compareVersions(expected, last) < 0;
 
+/** A device that has replied with a refusal may accept another kind of write. */
 const isWithoutQuorum = (error: unknown): boolean =>
-  isFailure(error) && error.code === 'no-quorum' && error.cause instanceof AggregateError;
+  isFailure(error) && error.cause instanceof AggregateError && !error.cause.errors.some(isReply);
 
 function tooManyWaiting({ key }: RowAttempt): Failure {
   const message = 'Too many writes of one row are waiting. Retry later';

@@ -46,7 +46,8 @@ async function overwrite(
   if (verdict !== 'enough') {
     await checkNotLate(core, quorum.failures);
     const isRejected = quorum.isFenced || quorum.newestRefusal !== undefined;
-    if (!isRejected) throw quorumFailure('write', quorum.failures);
+    const isOfOneCause = [0, quorum.failures.length].includes(quorum.fullDevices);
+    if (!isRejected && isOfOneCause) throw quorumFailure('write', quorum.failures);
     return withoutMajority(result);
   }
   const agreed = agreedPrevious(quorum, attempt.version);
@@ -115,6 +116,6 @@ function withoutMajority({ verdict, quorum }: AcceptResult): AttemptOutcome {
     return { outcome: 'refused', by: newestRefusal };
   }
   if (isFenced) return { outcome: 'open', acceptedBy: answers.map(({ device }) => device) };
-  const isBlocked = quorum.fullDevices >= quorum.thresholds.blocking;
-  return isBlocked ? { outcome: 'open', lacksSpace: true } : { outcome: 'open' };
+  const lacksSpace = quorum.fullDevices > 0 && failures.length >= quorum.thresholds.blocking;
+  return lacksSpace ? { outcome: 'open', lacksSpace: true } : { outcome: 'open' };
 }

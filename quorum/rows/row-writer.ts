@@ -204,7 +204,7 @@ export class RowWriter {
     }
     if (reply.outcome !== 'open') return { version, reply };
     // Closing the attempt would take space from the reserve, which deletions need.
-    if (reply.lacksSpace) throw unknownOutcome(key, 'Too many of its devices are full');
+    if (reply.lacksSpace) throw unknownOutcome(key, 'Too many of its devices are full or down');
     const chosen = await closeAttempt(this.parts, key, {
       ...{
         partition: key.partition,
