@@ -178,6 +178,25 @@ test('metadata=true lists the metadata and tags that the caller may read', async
   expect([texts(foreign, 'Key'), foreign.text.includes('<User')]).toEqual([['a'], false]);
 });
 
+test('metadata=true ends a page early if the metadata is long, and skips no key', async () => {
+  await call('PUT', '/wordy');
+  const keys = Array.from({ length: 100 }, (_, at) => `${100 + at}`);
+  const headers = { 'content-disposition': '"'.repeat(7000) };
+  for (const key of keys) await call('PUT', `/wordy/${key}`, { headers });
+  for (const [listing, parameter, element] of [
+    ['list-type=2', 'continuation-token', 'NextContinuationToken'],
+    ['versions', 'key-marker', 'NextKeyMarker'],
+  ] as const) {
+    const path = `/wordy?${listing}&metadata=true`;
+    const first = await call('GET', path);
+    const next = encodeURIComponent(texts(first, element)[0] ?? '');
+    const pages = [first, await call('GET', `${path}&${parameter}=${next}`)];
+    const all = (name: string) => pages.flatMap((page) => texts(page, name));
+    expect([all('IsTruncated'), all('Key')]).toEqual([['true', 'false'], keys]);
+    expect(all('content-disposition')).toHaveLength(keys.length);
+  }
+});
+
 test('keys that are excluded from versioning get neither versions nor delete markers', async () => {
   const configure = (inner: string) =>
     call('PUT', '/spark?versioning', {

@@ -6,6 +6,7 @@ import {
   type ObjectInfo,
   type ObjectListEntry,
   type ObjectSummary,
+  type Page,
   tagsField,
 } from '#objects';
 import { costs } from '../../admission/costs.ts';
@@ -18,24 +19,33 @@ import { minioMetadata } from './user-metadata.ts';
 
 export type ListedMetadata = (entry: ObjectSummary) => string;
 
-interface Listing extends Listed {
+interface Listing<Entry> extends Listed {
   readonly isOfVersions?: boolean;
-  readonly entries: readonly ObjectListEntry[];
+  readonly page: Page<Entry>;
 }
 
 const inFlightMax = 32;
+/** An object's headers can have tens of KiB, far more than a listing reserves for an entry. */
+const pageLengthMax = 2 ** 21;
 const none: ListedMetadata = () => '';
 
-/** Reads each object's row. The caller sees only what it could read by itself. */
-export async function listedMetadata(
+/**
+ * Reads each object's row, and ends the page early if the metadata is long. The caller sees only
+ * what it could read by itself.
+ */
+export async function withMetadata<Entry extends ObjectListEntry>(
   request: S3Request,
   { objects }: S3Services,
-  { container, may, entries, isOfVersions = false }: Listing,
-): Promise<ListedMetadata> {
-  if (request.query.get('metadata') !== 'true') return none;
+  { container, may, page, isOfVersions = false }: Listing<Entry>,
+): Promise<{ readonly page: Page<Entry>; readonly metadata: ListedMetadata }> {
+  if (request.query.get('metadata') !== 'true') return { page, metadata: none };
   const rendered = new Map<ObjectSummary, string>();
-  const listed = entries.flatMap((entry) => (entry.prefix === undefined ? [entry] : []));
-  await inParallel(listed, inFlightMax, async (entry) => {
+  let [count, length] = [0, 0];
+  // The entries start in order, so those that are counted are the first.
+  await inParallel<ObjectListEntry>(page.entries, inFlightMax, async (entry) => {
+    if (length > pageLengthMax) return;
+    count += 1;
+    if (entry.prefix !== undefined) return;
     const { name: key, versionId } = entry;
     const choice = isOfVersions && versionId !== undefined ? { versionId } : {};
     let info: ObjectInfo;
@@ -53,9 +63,14 @@ export async function listedMetadata(
       : (['s3:GetObject', 's3:GetObjectTagging'] as const);
     const metadata = may(getObject, key, info) ? renderMetadata(info) : '';
     const tags = may(getTags, key, info) ? info.system[tagsField] : undefined;
-    rendered.set(entry, metadata + (tags === undefined ? '' : element('UserTags', tags)));
+    const text = metadata + (tags === undefined ? '' : element('UserTags', tags));
+    length += text.length;
+    rendered.set(entry, text);
   });
-  return (entry) => rendered.get(entry) ?? '';
+  return {
+    page: { entries: page.entries.slice(0, count), more: page.more || count < page.entries.length },
+    metadata: (entry) => rendered.get(entry) ?? '',
+  };
 }
 
 function renderMetadata(info: ObjectInfo): string {

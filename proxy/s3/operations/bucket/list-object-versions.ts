@@ -4,7 +4,7 @@ import type { ListVersions, Page, VersionListEntry, VersionSummary } from '#obje
 import { renderListing } from '../../../render-listing.ts';
 import type { Operation } from '../../context.ts';
 import type { Listed } from '../../dispatch/targets.ts';
-import { listedMetadata } from '../../minio/listed-metadata.ts';
+import { withMetadata } from '../../minio/listed-metadata.ts';
 import { listedChecksum } from '../../reply/checksum-headers.ts';
 import { listedEtag } from '../../reply/manifest-etag.ts';
 import { ownerElementsOf } from '../../reply/owner-element.ts';
@@ -39,11 +39,16 @@ export const listObjectVersions: Operation<Listed> = async (request, services, l
     ...(keyMarker === '' ? {} : { nameMarker: keyMarker }),
     ...(idMarker === '' ? {} : { versionMarker: idMarker }),
   };
-  const page: Page<VersionListEntry> =
+  const found: Page<VersionListEntry> =
     limit === 0
       ? { entries: [], more: false }
       : await services.objects.containers.listVersions(container, options);
-  request.turn.listed(page.entries.length);
+  request.turn.listed(found.entries.length);
+  const { page, metadata } = await withMetadata(request, services, {
+    ...listed,
+    page: found,
+    isOfVersions: true,
+  });
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.more ? page.entries.at(-1) : undefined;
   const elements =
@@ -56,11 +61,6 @@ export const listObjectVersions: Operation<Listed> = async (request, services, l
     (query.has('delimiter') ? element('Delimiter', encode(delimiter)) : '') +
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
     element('IsTruncated', page.more);
-  const metadata = await listedMetadata(request, services, {
-    ...listed,
-    entries: page.entries,
-    isOfVersions: true,
-  });
   const details = (entry: VersionSummary) => owner(entry) + metadata(entry);
   const render = (entry: VersionListEntry) => renderEntry(entry, encode, details);
   const frame = s3Frame('ListVersionsResult', elements);

@@ -2,7 +2,7 @@
 
 import type { Operation } from '../../context.ts';
 import type { Listed } from '../../dispatch/targets.ts';
-import { listedMetadata } from '../../minio/listed-metadata.ts';
+import { withMetadata } from '../../minio/listed-metadata.ts';
 import { ownerElementsOf } from '../../reply/owner-element.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { decodeToken, encodeToken, type ListPosition } from '../../request/continuation-token.ts';
@@ -26,8 +26,9 @@ export const listObjectsV2: Operation<Listed> = async (request, services, listed
   const encode = nameEncoder(query);
   refuseUnordered(query, delimiter);
   const start = startPosition(query, prefix, delimiter);
-  const page = await fetchListPage(services, container, { prefix, delimiter, limit, start });
-  request.turn.listed(page.entries.length);
+  const found = await fetchListPage(services, container, { prefix, delimiter, limit, start });
+  request.turn.listed(found.entries.length);
+  const { page, metadata } = await withMetadata(request, services, { ...listed, page: found });
   const owner =
     query.get('fetch-owner') === 'true'
       ? await ownerElementsOf(page.entries, container.account, services)
@@ -46,7 +47,6 @@ export const listObjectsV2: Operation<Listed> = async (request, services, listed
     (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
     element('IsTruncated', page.more);
-  const metadata = await listedMetadata(request, services, { ...listed, entries: page.entries });
   const style = { clock: services.clock, encode, owner, metadata };
   return xmlReply(200, await renderPage(elements, page.entries, style));
 };
