@@ -168,6 +168,17 @@ test('a take needs as much force as the holder is alive, and names it', async ()
   expect(await holders()).toEqual(['b']);
 });
 
+test.each(['idle', true] as const)(
+  'a take (force: %s) fences a connected export that has not written yet',
+  async (force) => {
+    const { take, connect, write, volumes, volume } = await hosts();
+    const a = await connect('a');
+    await volumes().giveBack(volume, 'b', await take('b', { force }));
+    expect([await a.write(), await write('a')]).toEqual(['other-writer', 'other-writer']);
+    expect(await write('c')).toBe('applied');
+  },
+);
+
 test('a migration has two writers and no third, and a late release ends no later hold', async () => {
   const { take, write, holders, volumes, volume } = await hosts();
   const first = await take('a');

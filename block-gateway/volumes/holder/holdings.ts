@@ -30,8 +30,10 @@ export class Holdings {
     const entrant = { attachment, kind: 'taken', host, sinceUs, isShared, gateway: '' } as const;
     const { seen, others } = await this.observe(volume);
     // A guest that has only read so far holds nothing yet.
-    const client = others.find((one) => ![attachment, ...seen.fenced].includes(one.attachment));
-    if (client !== undefined && !request.force && request.beside !== true && !isShared)
+    const clients = others.filter((one) => ![attachment, ...seen.fenced].includes(one.attachment));
+    const readers = request.beside === true || isShared ? [] : clients;
+    const [client] = readers;
+    if (client !== undefined && !request.force)
       throw heldBy(volume, { ...client, host: client.address, kind: 'export' });
     let losers: readonly Holder[] = [];
     const { generation } = await changeHolding(tables, volume, (present) => {
@@ -42,7 +44,9 @@ export class Holdings {
           ? (rivals.find(({ kind }) => kind === 'server') ?? rivals[1])
           : rivals.find((one) => !mayDisplace(one, request.force, seen));
       if (blocker !== undefined) throw heldBy(volume, blocker);
-      return admitted(present, entrant, losers);
+      const next = admitted(present, entrant, losers);
+      const fenced = new Set([...next.fenced, ...readers.map((one) => one.attachment)]);
+      return { ...next, fenced: [...fenced] };
     });
     await this.endAccess(volume, losers, generation);
     const butNonce = await this.attachments.issue(volume, attachment, generation);
