@@ -148,6 +148,29 @@ describe('a volume whose holder is unreachable', () => {
     await expect(other.get(id)).rejects.toMatchObject({ kind: 'missing' });
   });
 
+  it.each([
+    ['local', 'volume-missing'],
+    ['replicated', 'served'],
+  ] as const)(
+    'ends the holds if a forced takeover may lose writes: %s',
+    async (durability, expected) => {
+      const { world, other, id: volume, link } = await start(durability);
+      await other.detach(volume, 'root');
+      await other.attach({ volume, id: 'mount' });
+      await world.ended(other.take({ volume, attachment: 'mount' }));
+      const { exportName } = await other.credentials(volume, 'mount');
+      link.isUp = false;
+      await world.ended(other.detach(volume, 'another', { force: true }));
+      const client = { local: false, tls: false };
+      const attached = volumeExports(other).attach(exportName, { client, contexts: [], cut() {} });
+      const outcome = attached.then(
+        () => 'served',
+        ({ code }: Failure) => code,
+      );
+      expect(await world.ended(outcome)).toBe(expected);
+    },
+  );
+
   it('disconnects a client whose detach the holder has missed', async () => {
     const { world, other, id, link, cuts } = await start();
     link.isUp = false;

@@ -6,6 +6,7 @@ import { isHeldBy, lostVolume } from '../engine/head/head-row.ts';
 import { raiseEpoch } from '../engine/head/raise-epoch.ts';
 import type { Attachments } from '../volumes/attachments.ts';
 import { volumeIdOf } from '../volumes/contents/content-row.ts';
+import { invalidateIfLocal } from '../volumes/holder/holdings.ts';
 
 export class Takeovers {
   private readonly context: EngineContext;
@@ -44,6 +45,7 @@ export class Takeovers {
 
   /** Fails with `fenced` if a field that justified the takeover has changed. */
   async take(seen: VolumeHead): Promise<void> {
+    await invalidateIfLocal(this.context, seen);
     await raiseEpoch(this.context, seen.id, ({ writeBack, ...head }) => {
       const isAsSeen =
         isHeldBy(head, seen) &&

@@ -1,7 +1,9 @@
 /** Takes, lists and releases the holders of a volume, from any gateway (./DESIGN.md). */
 import { Failure } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
+import { noHolder, type VolumeHead } from '../../engine/head/head.ts';
 import { type Attachments, missingAttachment } from '../attachments.ts';
+import { volumeIdOf } from '../contents/content-row.ts';
 import type { TakeRequest, VolumeHolding, VolumeWriter } from '../service.ts';
 import { admitted, displaced, type Holder, type Holding, rivalsOf, without } from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
@@ -146,6 +148,15 @@ export async function invalidateHolding(
     // A client of the unix socket has ended with its machine.
     return { generation, holders, fenced: [...new Set([...fenced, ...plain])].filter(Boolean) };
   });
+}
+
+/** Precedes a forced takeover, which loses the writes that a `local` volume has not uploaded. */
+export async function invalidateIfLocal(
+  context: Pick<EngineContext, 'tables' | 'gateway'>,
+  head: VolumeHead,
+): Promise<void> {
+  if (head.durability === 'local' && !['', noHolder, context.gateway].includes(head.gateway))
+    await invalidateHolding(context, volumeIdOf(head));
 }
 
 export const withConnections = (

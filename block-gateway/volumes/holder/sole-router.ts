@@ -10,6 +10,7 @@ import { currentContent } from '../contents/content-row.ts';
 import { waitForHolderClose } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { HolderCalls } from './holder-calls.ts';
+import { invalidateIfLocal } from './holdings.ts';
 import type { Router } from './router.ts';
 import type { Seats } from './seats.ts';
 import type { Traffic } from './traffic.ts';
@@ -51,7 +52,11 @@ export function soleRouter(
     },
     checkRouted: () => {},
     opened: async () => {},
-    fence: async (volume) => await heads.fence(await currentContent(tables, volume)),
+    async fence(volume) {
+      const head = await heads.get(await currentContent(tables, volume));
+      await invalidateIfLocal(context, head);
+      await heads.fence(head.id);
+    },
     disconnect: local.disconnect,
     connected: local.connected,
     groupCut: (count) => (hasWorkers ? new PausingBarrier(count, clock) : new LocalBarrier(count)),
