@@ -81,6 +81,23 @@ test('a writer that appears after the request stops the revert', async () => {
   expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
 });
 
+test('a deleted volume that was written while it was restorable is kept', async () => {
+  const { id } = await newVolume();
+  const unheld = { holders: [], fenced: [] };
+  const holding = vi
+    .spyOn(cloud.engine, 'holding')
+    .mockResolvedValueOnce({ ...unheld, generation: 1 })
+    .mockResolvedValue({ ...unheld, generation: 2 });
+  await ask(202, 'DELETE', `/volumes/${id}?retire_for=1&cascade=true`);
+  holding.mockRestore();
+  expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
+  expect((await ask(200, 'GET', `/messages?resource_uuid=${id}`)).text).toContain(
+    'after its deletion',
+  );
+  await ask(202, 'DELETE', `/volumes/${id}?retire_for=1&cascade=true`);
+  expect(cloud.engine.volumes.has(id)).toBe(false);
+});
+
 test('the creator that release 0.7 stored becomes the holder, once', async () => {
   const { id, add } = await newVolume();
   await add(201, { name: 'old' });

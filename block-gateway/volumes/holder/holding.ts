@@ -46,7 +46,8 @@ export const rivalsOf = ({ holders }: Holding, entrant: Entrant): Holder[] =>
 export function admitted(holding: Holding, entrant: Entrant, losers: readonly Holder[]): Holding {
   const { attachment, kind } = entrant;
   const own = holding.holders.find((one) => one.attachment === attachment);
-  const resumed = kind !== 'taken' && own?.kind === kind && losers.length === 0 ? own : undefined;
+  const continues = kind !== 'taken' && own?.kind === kind && !own.hasHungUp;
+  const resumed = continues && losers.length === 0 ? own : undefined;
   const rest = displaced(without(holding, attachment), losers);
   const { generation, sinceUs } = resumed ?? { ...entrant, generation: holding.generation + 1 };
   return {

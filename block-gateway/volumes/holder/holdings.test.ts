@@ -179,6 +179,18 @@ test.each(['idle', true] as const)(
   },
 );
 
+test('a writer raises the generation, unless it only resumes after an outage', async () => {
+  const { connect, volumes, volume } = await hosts();
+  const generations = [];
+  for (const how of ['interrupted', 'broken', 'closed', 'closed'] as const) {
+    const a = await connect('a');
+    await a.write();
+    await a.end(how);
+    generations.push((await volumes().holding(volume)).generation);
+  }
+  expect(generations).toEqual([1, 1, 2, 3]);
+});
+
 test('a migration has two writers and no third, and a late release ends no later hold', async () => {
   const { take, write, holders, volumes, volume } = await hosts();
   const first = await take('a');

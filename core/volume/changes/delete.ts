@@ -40,6 +40,7 @@ export async function requestDelete(
 ): Promise<{ readonly operationId: string; readonly isDeferred: boolean }> {
   const { id, project_id: projectId } = await find(core.db);
   const keepMs = how.retiredMs ?? (how.isRestorable === true ? core.settings.restorableMs : 0);
+  const generation = keepMs > 0 ? (await core.engine.holding(id)).generation : undefined;
   if (!how.force) await refuseClients(core, id, 'deleted');
   // A deferred deletion would find them only when its requester has gone.
   if (keepMs > 0) await refuseOtherSnapshots(core, { volumeId: id, cascade: how.cascade });
@@ -62,7 +63,7 @@ export async function requestDelete(
         cascade,
         ...(how.force && { force: true }),
         // The period is stored, so that a changed setting cannot shorten it.
-        ...(keepMs > 0 && { retiredMs: keepMs }),
+        ...(keepMs > 0 && { retiredMs: keepMs, generation }),
       },
       projectId: row.project_id,
     });

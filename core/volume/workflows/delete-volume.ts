@@ -28,6 +28,8 @@ const deletion = Type.Object({
   cascade: Type.Optional(Type.Boolean()),
   /** Even if a client is connected. */
   force: Type.Optional(Type.Boolean()),
+  /** That of its holders when a deferred deletion was requested. Every new writer raises it. */
+  generation: Type.Optional(Type.Integer()),
 });
 type Deletion = Static<typeof deletion>;
 const minuteMs = 60_000;
@@ -48,7 +50,7 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
       if (!isFailure(error) || error.code !== 'volume-in-use') throw error;
       // A failure would be retried, and would delete the volume as soon as its client paused.
       const { volumeId } = input;
-      const why = (await whyInUse(core, volumeId, 'deleted')) ?? whyConnected(volumeId, 'deleted');
+      const why = (await whyKept(core, input)) ?? whyConnected(volumeId, 'deleted');
       return {
         commit: (transaction) => keep(core, tablesOf(transaction), { volumeId, why }, operation),
       };
@@ -56,6 +58,14 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
     return { commit: (transaction) => removeRows(core, tablesOf(transaction), input.volumeId) };
   },
 });
+
+/** A restorable volume's own address still works, and its writer does not know of the deletion. */
+async function whyKept(core: VolumeCore, { volumeId, generation }: Deletion) {
+  const why = await whyInUse(core, volumeId, 'deleted');
+  if (why !== undefined || generation === undefined) return why;
+  if ((await core.engine.holding(volumeId)).generation === generation) return undefined;
+  return `Volume ${volumeId} was kept, because a client may have written to it after its deletion. Check its data, and delete it again.`;
+}
 
 /** Abandons the deletion of a volume that has a client, and adds a user message. */
 async function keep(
@@ -200,7 +210,7 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
  */
 export async function removeData(core: VolumeCore, input: Deletion): Promise<void> {
   const { volumeId } = input;
-  const why = input.force === true ? undefined : await whyInUse(core, volumeId, 'deleted');
+  const why = input.force === true ? undefined : await whyKept(core, input);
   if (why !== undefined) throw new Failure('conflict', 'volume-in-use', why);
   // A mirror may be taking a pin just now.
   const cascade = input.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
