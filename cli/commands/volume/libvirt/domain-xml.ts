@@ -11,20 +11,26 @@ export interface GuestDisk {
   readonly target: string;
   /** Its volume, if the hook serves it. */
   readonly plugged: string | undefined;
-  /** Its volume, if it names a plain NBD export. */
-  readonly exported: string | undefined;
 }
 
 const volumeId = '([0-9a-f-]{32,36})';
 const pluggedPattern = new RegExp(`socket='${linksRoot}/${volumeId}/link'`);
-const exportedPattern = new RegExp(`protocol='nbd' name='${volumeId}[.']`);
+/** The hook's disks, and those of the snippets: NBD, iSCSI and QEMU's command line. */
+const volumePatterns = [
+  pluggedPattern.source,
+  `protocol='nbd' name='${volumeId}[.']`,
+  `protocol='iscsi' name='[^':]*:volume-${volumeId}:`,
+  `<qemu:arg value='driver=nbd,[^']*,export=${volumeId}[.,]`,
+].map((source) => new RegExp(source, 'g'));
+
+export const volumesIn = (domain: string): string[] =>
+  volumePatterns.flatMap((pattern) => [...domain.matchAll(pattern)].flatMap(([, id]) => id ?? []));
 
 export const disksIn = (domain: string): GuestDisk[] =>
   (domain.match(/^ {4}<disk .*?^ {4}<\/disk>\n/gms) ?? []).map((xml) => ({
     xml,
     target: /<target dev='([^']*)'/.exec(xml)?.[1] ?? '',
     plugged: pluggedPattern.exec(xml)?.[1],
-    exported: exportedPattern.exec(xml)?.[1],
   }));
 
 /** What the guest sees of a disk, and so keeps when another takes its place. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import { runTool } from '#common/system/tools';
-import { disksIn } from './domain-xml.ts';
+import { volumesIn } from './domain-xml.ts';
 
 export const virsh = (...args: string[]): Promise<string> =>
   runTool(['virsh', '--quiet', ...args], { inheritsEnvironment: true, env: { LC_ALL: 'C' } });
@@ -18,9 +18,8 @@ export async function virshWithXml(args: readonly string[], xml: string): Promis
 }
 
 export async function requireVolumesOf(guest: string): Promise<string[]> {
-  const disks = disksIn(await virsh('dumpxml', '--domain', guest));
-  const volumes = disks.flatMap(({ plugged, exported }) => plugged ?? exported ?? []);
+  const volumes = volumesIn(await virsh('dumpxml', '--domain', guest));
   if (volumes.length > 0) return volumes;
-  const message = `The guest ${guest} has no NBD disk of Pileus. Name its volumes`;
+  const message = `The guest ${guest} has no disk of Pileus. Name its volumes`;
   throw new Failure('missing', 'no-such-volume', message);
 }
