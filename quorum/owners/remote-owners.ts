@@ -23,7 +23,7 @@ export interface RemoteOwner {
   readonly service: RowOwnerService;
 }
 
-/** The owner did not run the attempt to its end, so the writer's further attempts go to the next primary. */
+/** The owner did not finish the attempt, so further attempts go to the next primary. */
 export type LostOutcome = AttemptOutcome & { readonly isOwnerLost?: true };
 
 /** From this round trip on, the hop would delay every write by more than rare conflicts do. */

@@ -83,7 +83,10 @@ test('an export gives the texts for a host, whose client and I/O are shown', asy
   await tile('Used', '4 MiB');
   await tile('Snapshots only', '1 MiB');
   await tile('Stored', '5 MiB');
-  await page.locator('.rows li', { hasText: /kvm1 127\.0\.0\.1/ }).waitFor();
+  const hostRows = page.locator('.rows li', { hasText: /kvm1 127\.0\.0\.1/ });
+  await hostRows.filter({ hasText: 'NBD client' }).waitFor();
+  // The other row names the holder.
+  await hostRows.filter({ hasNotText: 'NBD client' }).waitFor();
   await page
     .locator('.field', { hasText: 'Mean latency' })
     .getByText(/\d ms$/)

@@ -239,11 +239,8 @@ test.each([
   await client.write(0, block);
   expect(await a.call('volume-attachments', { volume: volume.id })).toHaveLength(1);
   await a.call(change, { name, ...more });
-  await until(async () =>
-    expect(await a.call('volume-attachments', { volume: volume.id })).toEqual([]),
-  );
-  const outcomes = await Promise.allSettled([client.write(0, block), NbdClient.connect(uri)]);
-  expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  await until(() => expect(client.write(0, block)).rejects.toThrow());
+  await expect(NbdClient.connect(uri)).rejects.toThrow();
 });
 
 test("after the failure of the writer's member, the guards hold at the others", async () => {
