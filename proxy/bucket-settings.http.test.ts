@@ -150,7 +150,7 @@ test('a block of public access refuses a policy that was authorized before it', 
   const finish = await begin('/closing?policy', JSON.stringify({ Statement }));
   await bucketAdmin(world.objects, { clock: systemClock }).setPublic(
     { account, container: 'closing' },
-    'off',
+    { access: 'off', keepLinks: true },
   );
   expect(await finish()).toBe(403);
 });

@@ -76,11 +76,15 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
   }),
   route.put('/v1/buckets/:name/public-access', {
     policy: 'bucket_public:set',
-    body: closedObject({ level: Type.Enum(['off', 'read', 'list']) }),
+    body: closedObject({
+      level: Type.Enum(['off', 'read', 'list']),
+      keep_links: Type.Optional(Type.Boolean()),
+    }),
     handle: async (request) => {
       const bucket = await call('bucket-public', {
         ...bucketOf(request),
         access: request.body.level,
+        ...(request.body.keep_links && { keepLinks: true }),
       });
       const is_website = Boolean(bucket.website_urls?.length);
       return {
@@ -96,9 +100,13 @@ export const bucketRoutes = (call: OperatorCall): Route<Caller>[] => [
   }),
   route.put('/v1/buckets/:name/website', {
     policy: 'bucket_public:set',
-    body: closedObject({ enabled: Type.Boolean() }),
+    body: closedObject({ enabled: Type.Boolean(), keep_links: Type.Optional(Type.Boolean()) }),
     handle: async (request) => {
-      const args = { ...bucketOf(request), isOn: request.body.enabled };
+      const args = {
+        ...bucketOf(request),
+        isOn: request.body.enabled,
+        ...(request.body.keep_links && { keepLinks: true }),
+      };
       return { body: { public_access: await call('bucket-website', args) } };
     },
   }),

@@ -14,6 +14,8 @@ export interface LinkEnding {
   readonly atMs: number;
   /** The metadata of the bucket's account, whose keys go on signing for its other buckets. */
   readonly ofAccount: Fields;
+  /** Starts no ban on Signature Version 2, whose links then keep working. */
+  readonly sparesV2?: boolean;
 }
 
 export const signingKeyNames: readonly string[] = ['temp-url-key', 'temp-url-key-2'];
@@ -36,7 +38,7 @@ function endedOf({ [endedField]: text }: Fields) {
 
 export function withLinksEnded(
   { metadata, system }: BucketFields,
-  { atMs, ofAccount }: LinkEnding,
+  { atMs, ofAccount, sparesV2 }: LinkEnding,
 ): BucketFields {
   const before = endedOf(system);
   const keys = signingKeyNames.flatMap((name) => [metadata[name] || [], ofAccount[name] || []]);
@@ -44,6 +46,7 @@ export function withLinksEnded(
   const ended = {
     atMs: Math.max(atMs, before?.atMs ?? 0),
     keys: [...new Set(newestFirst)].slice(0, endedKeysMax),
+    ...(sparesV2 === true && !refusesV2Links({ metadata, system }) && { allowsV2: true }),
   };
   const { [sharedField]: _, ...rest } = system;
   const kept = Object.entries(metadata).filter(([name]) => !signingKeyNames.includes(name));

@@ -11,6 +11,8 @@ import {
   type Container,
   type ContainerChange,
   type Fields,
+  type LinkEnding,
+  linksEndedMs,
   newBucketFields,
   type ObjectService,
   type Rates,
@@ -39,12 +41,13 @@ import {
 } from '../s3/config/bucket-options.ts';
 import { checkBucketName } from '../s3/request/bucket-name.ts';
 import {
+  type AccessChange,
   accessForWebsite,
   type PublicAccess,
   type PublicLevel,
   publicFields,
   publicLevelOf,
-  withPublicAccess,
+  withAccess,
 } from './public-access.ts';
 
 /** Null for no limit. */
@@ -126,6 +129,21 @@ export function bucketAdmin(
   };
   const changeAccess = (path: BucketPath, decide: (present: Container) => ContainerChange) =>
     change(path, (present) => ({ ...decide(present), isBinding: true }));
+  /** For a change that may end the bucket's links, in the same write. */
+  const changeLinks = async (
+    path: BucketPath,
+    decide: (present: Container, ending: LinkEnding) => ContainerChange,
+  ) => {
+    const ofAccount = await metadataOf(path.account);
+    const atMs = Math.floor(clock.nowUs() / 1000);
+    const changed = await containers.update(
+      await open(path),
+      (present) => ({ ...decide(present, { ofAccount, atMs }), isBinding: true }),
+      { frees: true },
+    );
+    // A signature has its time in whole seconds, and one that is made after this call must work.
+    if (linksEndedMs(changed) === atMs) await clock.sleep(1000 - (atMs % 1000));
+  };
   return {
     show: async ({ account, container: name }: BucketPath) => {
       const container = await containers.open(account, name);
@@ -188,23 +206,26 @@ export function bucketAdmin(
     cancelConversion: async ({ account, container }: BucketPath) =>
       await conversions.cancel(await containers.open(account, container)),
     delete: ({ account, container }: BucketPath) => containers.delete(account, container),
-    setOptions: (path: BucketPath, options: BucketOptions & { readonly access?: PublicAccess }) =>
-      changeAccess(path, (present) => {
+    setOptions: (path: BucketPath, options: BucketOptions & Partial<AccessChange>) =>
+      changeLinks(path, (present, ending) => {
         const { website } = options;
         const access =
           options.access ??
           (website === undefined ? undefined : accessForWebsite(present, website));
-        const next = access ? { ...present, system: withPublicAccess(present, access) } : present;
+        const next = access ? withAccess(present, { ...options, access }, ending) : present;
         const setsVersioning = versioningIn(options) !== undefined;
-        return { system: withOptions(next, options), setsVersioning };
+        return { metadata: next.metadata, system: withOptions(next, options), setsVersioning };
       }),
     saving: async (path: BucketPath) => await service.countSaving(await open(path)),
     folderUsage: async (path: BucketPath, range: Parameters<typeof readFolderUsage>[2]) =>
       await readFolderUsage(service, await open(path), range),
     setQuota: (path: BucketPath, quota: Partial<ObjectQuota>) =>
       change(path, ({ metadata }) => ({ metadata: withQuota(metadata, quota) })),
-    setPublic: (path: BucketPath, access: PublicAccess) =>
-      changeAccess(path, (present) => ({ system: withPublicAccess(present, access) })),
+    setPublic: (path: BucketPath, wanted: AccessChange) =>
+      changeLinks(path, (present, ending) => {
+        const { metadata, system } = withAccess(present, wanted, ending);
+        return { metadata, system };
+      }),
     showPublic: async (path: BucketPath): Promise<PublicState> => {
       const [bucket, ofAccount] = await Promise.all([open(path), metadataOf(path.account)]);
       const { is_website } = optionsOf(bucket);
@@ -214,13 +235,7 @@ export function bucketAdmin(
         refuses_v2_links: refusesV2Links(bucket),
       };
     },
-    endLinks: async (path: BucketPath) => {
-      const ofAccount = await metadataOf(path.account);
-      const atMs = Math.floor(clock.nowUs() / 1000);
-      await changeAccess(path, (present) => withLinksEnded(present, { ofAccount, atMs }));
-      // A signature has its time in whole seconds, and one that is made after this call must work.
-      await clock.sleep(1000 - (atMs % 1000));
-    },
+    endLinks: (path: BucketPath) => changeLinks(path, withLinksEnded),
     allowV2Links: (path: BucketPath) =>
       changeAccess(path, ({ system }) => ({ system: withV2LinksAllowed(system) })),
     setGrant: (path: BucketPath, userId: string, access: 'none' | 'read' | 'write') =>

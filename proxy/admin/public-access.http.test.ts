@@ -91,18 +91,23 @@ async function openBucket(bucket: string): Promise<() => Promise<string[]>> {
 }
 
 test.each([
-  ['public-off', (container: string) => admin().setPublic({ account, container }, 'off')],
-  [
-    'website-off',
-    (container: string) => admin().setOptions({ account, container }, { website: false }),
-  ],
-])('%s closes every way but the links', async (bucket, close) => {
+  ['public-off', true],
+  ['website-off', true],
+  ['public-ends', false],
+  ['website-ends', false],
+])('%s closes every way, and keeps the links: %s', async (bucket, keepLinks) => {
+  const path = { account, container: bucket };
   const ways = await openBucket(bucket);
   expect([await levelOf(bucket), (await ways()).length]).toEqual(['custom', 9]);
-  await close(bucket);
+  if (bucket.startsWith('public')) await admin().setPublic(path, { access: 'off', keepLinks });
+  else await admin().setOptions(path, { website: false, keepLinks });
   const links = ['containerKey', 'accountKey', 'presigned', 'presignedV2', 'form'];
-  expect([await levelOf(bucket), await ways()]).toEqual(['links', links]);
-  await admin().endLinks({ account, container: bucket });
+  expect([await levelOf(bucket), await ways()]).toEqual(
+    keepLinks ? ['links', links] : ['off', ['presignedV2', 'form']],
+  );
+  expect(await isServed(presigned(bucket))).toBe(true);
+  await admin().endLinks(path);
+  await admin().setPublic(path, { access: 'off' });
   expect([await levelOf(bucket), await ways()]).toEqual(['off', []]);
 });
 
@@ -139,7 +144,7 @@ test('a link of Version 2 works if IAM generated its key after the links were en
 test('Version 2 can be allowed again, which revives no other link', async () => {
   const path = { account, container: 'lifted' };
   const ways = await openBucket('lifted');
-  await admin().setPublic(path, 'off');
+  await admin().setPublic(path, { access: 'off' });
   await admin().endLinks(path);
   await admin().allowV2Links(path);
   // The form is signed with Version 2 too.

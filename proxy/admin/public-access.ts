@@ -6,9 +6,11 @@ import {
   encodeAcl,
   type Fields,
   isPublicGrant,
+  type LinkEnding,
   publicAccessField,
   shareLinksOf,
   signingKeyNames,
+  withLinksEnded,
   withStrangersBlocked,
 } from '#objects';
 import { entriesOf, isPublicEntry, readAclField, writeAclField } from '../access/entries.ts';
@@ -27,6 +29,11 @@ export type PublicAccess = 'off' | 'read' | 'list';
  * - `custom`: a bucket policy or an ACL admits anyone in another way than `read` and `list`.
  */
 export type PublicLevel = PublicAccess | 'links' | 'per-object' | 'custom';
+
+export interface AccessChange {
+  readonly access: PublicAccess;
+  readonly keepLinks?: boolean | undefined;
+}
 
 const publicEntries = { off: [], read: ['.r:*'], list: ['.r:*', '.rlistings'] } as const;
 
@@ -64,11 +71,22 @@ export function aclAccessOf(bucket: Container): 'read' | 'list' | undefined {
   return readers.includes('.rlistings') ? 'list' : 'read';
 }
 
+/** Closing a bucket must not refuse new links, so it spares those of Signature Version 2. */
+export function withAccess(
+  bucket: Container,
+  { access, keepLinks }: AccessChange,
+  ending: LinkEnding,
+): Container {
+  const next = { ...bucket, system: withPublicAccess(bucket, access) };
+  if (access !== 'off' || keepLinks === true) return next;
+  return { ...next, ...withLinksEnded(next, { ...ending, sparesV2: true }) };
+}
+
 /**
  * Only Block Public Access also closes what a policy or an object's ACL opens. Opening lifts it
  * for ACLs alone, and the bucket's ACLs lose their public grants, so no write access returns.
  */
-export function withPublicAccess(bucket: Container, access: PublicAccess): Fields {
+function withPublicAccess(bucket: Container, access: PublicAccess): Fields {
   const system = withPublicEntries(bucket, access);
   if (access === 'off') return withStrangersBlocked(system);
   const block = entriesOf(system, publicAccessField).filter((one) => !one.endsWith('Acls'));

@@ -16,6 +16,9 @@ const unannouncedFormatMax = 6;
  */
 export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
   'bucket-create': { blocks: 'pileus apply', policy: 'pileus apply' },
+  'bucket-public': { keepLinks: '--keep-links' },
+  'bucket-set': { keepLinks: '--keep-links' },
+  'bucket-website': { keepLinks: 'keep_links' },
   'user-iam-create': { project: '--project' },
   'volume-clone': { project: '--project' },
   'volume-snapshot': { others: 'snapshots of several volumes' },

@@ -286,7 +286,7 @@ describe("the operator's commands", () => {
       name: container,
       public: 'list',
     });
-    const closed = await cloud.pileus(['bucket', 'public', container, 'off']);
+    const closed = await cloud.pileus(['bucket', 'public', container, 'off', '--keep-links']);
     expect(closed).toMatch(/Version 2 is refused.*Existing links keep working/s);
     await cloud.pileus(['bucket', 'allow-v2-links', container]);
     expect((await machine.call('bucket-show', { container })).refuses_v2_links).toBe(false);

@@ -30,6 +30,7 @@ interface Input extends BucketInput, BucketOptions {
   readonly force?: boolean;
   readonly state?: 'on' | 'off';
   readonly list?: boolean;
+  readonly keepLinks?: true;
   readonly user?: string;
   readonly readOnly?: boolean;
 }
@@ -51,10 +52,19 @@ const named = ({ bucket, project }: BucketInput) => ({ container: bucket, projec
 const showing = (act: (input: Input) => Promise<BucketDetails>) =>
   withInput(async (input: Input) => {
     const bucket = await act(input);
-    const isClosed = (input.state ?? input.website) === 'off';
-    const note = `\n\nExisting links keep working. To end them, run: ${commandOn(input, 'end-links')}`;
-    print(input.json === true ? bucket : renderBucket(bucket) + (isClosed ? note : ''));
+    print(input.json === true ? bucket : renderBucket(bucket) + linksNote(input, bucket));
   });
+
+function linksNote(input: Input, bucket: BucketDetails): string {
+  if ((input.state ?? input.website) !== 'off') return '';
+  const remedy = `To end them, run: ${commandOn(input, 'end-links')}`;
+  if (input.keepLinks || bucket.public !== 'off')
+    return `\n\nExisting links keep working. ${remedy}`;
+  const keys = '\n\nNew temporary URLs need a new Temp-URL-Key.';
+  return bucket.refuses_v2_links
+    ? keys
+    : `${keys}\nPresigned URLs of Signature Version 2, which boto3 and s3cmd make, keep working. ${remedy}`;
+}
 
 export function bucketCommand(): Command {
   const show = ofBucket('show', "show a bucket's usage, quota and access").action(
@@ -159,11 +169,15 @@ function setCommand(): Command {
       'set',
       "change a bucket's versioning, expiry, Object Lock, encryption, website, CORS or disks",
     ),
-  );
+  ).option('--keep-links', 'with --website off: let existing links keep working');
   return command.action(
     showing((input) => {
       const changes = changesOf(input) ?? command.error('error: give an option to change');
-      return call(folderOf(input), 'bucket-set', { ...named(input), ...changes });
+      return call(folderOf(input), 'bucket-set', {
+        ...named(input),
+        ...changes,
+        keepLinks: input.keepLinks,
+      });
     }),
   );
 }
@@ -183,15 +197,21 @@ function quotaCommand(): Command {
 }
 
 function publicCommand(): Command {
-  const about = 'off makes it private: it blocks public policies and ACLs; see also end-links';
+  const about = 'off makes it private: it blocks public policies and ACLs, and ends its links';
   const command = ofBucket('public', "let anyone read a bucket's objects, or stop that")
     .addArgument(new Argument('<state>', about).choices(['on', 'off']))
-    .option('--list', 'with on: also let anyone list the objects');
+    .option('--list', 'with on: also let anyone list the objects')
+    .option('--keep-links', 'with off: let existing links keep working');
   return command.action(
     showing((input) => {
       if (input.list === true && input.state === 'off') command.error('error: --list needs on');
+      if (input.keepLinks && input.state === 'on') command.error('error: --keep-links needs off');
       const access = input.state === 'off' ? 'off' : input.list === true ? 'list' : 'read';
-      return call(folderOf(input), 'bucket-public', { ...named(input), access });
+      return call(folderOf(input), 'bucket-public', {
+        ...named(input),
+        access,
+        keepLinks: input.keepLinks,
+      });
     }),
   );
 }

@@ -55,11 +55,11 @@ async function changeAccess(bucket: string, what: string, body: object, isClosin
 }
 
 export const setAccessLevel = (bucket: string, level: string): Promise<void> =>
-  changeAccess(bucket, 'public-access', { level }, level === 'off');
+  changeAccess(bucket, 'public-access', { level, keep_links: true }, level === 'off');
 
 /** It also opens the bucket to visitors, or makes it private. */
 export const setWebsite = (bucket: string, enabled: boolean): Promise<void> =>
-  changeAccess(bucket, 'website', { enabled }, !enabled);
+  changeAccess(bucket, 'website', { enabled, keep_links: true }, !enabled);
 
 export async function endLinks(bucket: string): Promise<void> {
   await ask<void>(bucket, 'links', { method: 'DELETE' });

@@ -79,7 +79,7 @@ export function bucketCalls(
         await buckets.convert(present, code);
         if (Object.keys(quotaOf(limits)).length > 0)
           await buckets.setQuota(present, quotaOf(limits));
-        if (access !== undefined) await buckets.setPublic(present, access);
+        if (access !== undefined) await buckets.setPublic(present, { access, keepLinks: true });
         return await show(present);
       }
       // A refused name must not leave a new project behind.
@@ -110,7 +110,7 @@ export function bucketCalls(
     ...versionCalls(parts),
     'bucket-public': async (args) => {
       const bucket = await findAuthorized(parts, args, 'set-public');
-      await buckets.setPublic(bucket, args.access);
+      await buckets.setPublic(bucket, args);
       return await show(bucket);
     },
     ...publicCalls(parts, websiteUrls),
@@ -176,7 +176,7 @@ function publicCalls(parts: BucketCallParts, websiteUrls: WebsiteUrls) {
     },
     'bucket-website': async (args) => {
       const bucket = await findAuthorized(parts, args, args.isOn ? 'publish' : 'unpublish');
-      await buckets.setOptions(bucket, { website: args.isOn });
+      await buckets.setOptions(bucket, { website: args.isOn, keepLinks: args.keepLinks });
       return await buckets.showPublic(bucket);
     },
     'bucket-v2-links-allow': async (args) => {

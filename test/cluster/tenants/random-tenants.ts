@@ -60,7 +60,8 @@ export async function createRandomTenants(folder: DataFolder, random: Random, s3
           (await s3.send({ method: 'PUT', path: `/${container}?${query}`, body: oneOf(...body) }));
         if (reply && reply.status >= 300) throw new Error(String(reply.body));
       }
-      if (maybe(true)) await call(folder, 'bucket-public', { ...named, access: 'off' });
+      if (maybe(true))
+        await call(folder, 'bucket-public', { ...named, access: 'off', keepLinks: true });
       if (maybe(true)) {
         await call(folder, 'user-iam-create', {
           name: container,

@@ -107,7 +107,8 @@ test('no step from one random file to another allows what both deny', async () =
 async function alter(container: string): Promise<void> {
   const folder = dataFolder(first.data);
   for (const access of ['off', 'read'] as const)
-    if (random.below(3) === 0) await call(folder, 'bucket-public', { container, access });
+    if (random.below(3) === 0)
+      await call(folder, 'bucket-public', { container, access, keepLinks: true });
   const flags = publicBlocks.map((one) => `<${one}>${random.below(2) === 0}</${one}>`).join('');
   const body = `<PublicAccessBlockConfiguration>${flags}</PublicAccessBlockConfiguration>`;
   const request = { method: 'PUT', path: `/${container}?publicAccessBlock`, body };
