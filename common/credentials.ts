@@ -70,6 +70,8 @@ export interface ListedCredential {
   readonly record: CredentialRecord;
   readonly state: CredentialState;
   readonly lastUsedAtMs?: number | undefined;
+  /** The IDs of other users who were shown the secret, and with whom it stops too. */
+  readonly readers?: readonly string[] | undefined;
   /** Users other than its holder could read the secret. */
   readonly isKnownToProject?: boolean | undefined;
 }

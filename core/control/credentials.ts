@@ -13,6 +13,7 @@ const anonymous = (view: CredentialView): CredentialView => ({
   ...view,
   name: null,
   object: null,
+  readers: [],
   holder: { kind: view.holder.kind, id: '', name: null },
 });
 

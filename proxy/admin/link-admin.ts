@@ -7,6 +7,7 @@ import { accessRules } from '../access/caller.ts';
 import type { AccessParts } from '../access/explain/bucket-access.ts';
 import { ownerId } from '../s3/access/owner-id.ts';
 import { listAll } from '../s3/list-records.ts';
+import { accountsOfKeyUser } from '../swift/access/key-users.ts';
 import { findLinkUseMs, useRecordOf } from '../swift/access/link-uses.ts';
 import {
   findLink,
@@ -54,6 +55,8 @@ export function linkAdmin(given: AccessParts) {
     },
     /** With a container, only the links and keys that reach it. */
     list: (account: string, container?: string) => list(parts, account, container),
+    /** Where the user has set or read a key without a role in the project. */
+    accountsOf: (userId: string) => accountsOfKeyUser(parts.objects.records, userId),
     find: async (account: string, id: string) => {
       const link = await findLink(parts.objects.records, account, id.slice(account.length + 1));
       return link && (await describe(parts, { account, ...link }, fieldsOf({ ...link, id })));
@@ -152,6 +155,7 @@ async function describe(
     projectId: ownerId(account),
     record,
     state: (await checkSigner(parts, account, signer)).state,
+    readers: signer?.readers,
     lastUsedAtMs: await findLinkUseMs(parts.objects.records, fields.id, record.createdAtMs),
     // Release 0.7 showed every key to all owners, and its records have no time.
     isKnownToProject:

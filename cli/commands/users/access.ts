@@ -92,9 +92,10 @@ function holderOf({ holder: { kind, id, name, via } }: CredentialView): string {
   return via === undefined ? who : `${who} via ${via}`;
 }
 
-function stateOf({ state, suspended_by }: CredentialView): string {
+function stateOf({ state, suspended_by, readers }: CredentialView): string {
   if (state === 'suspended') return `suspended by ${suspended_by}`;
-  return state === 'parent-inactive' ? 'stopped with its parent' : state;
+  if (state !== 'parent-inactive') return state;
+  return `stopped with its parent${readers.length > 0 ? ' or a reader' : ''}`;
 }
 
 export const renderCredentials = (all: readonly CredentialView[]): string =>

@@ -50,7 +50,9 @@ async function endUser(verb: 'disable' | 'delete', name: string, options: EndOpt
   if (isMoving && options.json !== true) print(`${renderHandOver(name, moved)}\n`);
   const listed = await listHeld(folder, name);
   const working = listed.filter(({ state }) => state === 'active');
-  const stopped = working.filter(({ holder }) => holder.id === id || holder.kind === 'iam-user');
+  const stopped = working.filter(
+    ({ holder, readers }) => [holder.id, ...readers].includes(id) || holder.kind === 'iam-user',
+  );
   const remaining = working.filter((one) => !stopped.includes(one));
   say(`These stop with ${name}:`, stopped);
   const isShared = stopped.some(

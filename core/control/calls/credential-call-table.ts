@@ -28,6 +28,8 @@ export interface CredentialView {
   readonly created_at: string | null;
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
+  /** The IDs of other users who were shown its secret, and with whom it stops too. */
+  readonly readers: readonly string[];
   /** All members of the project could read its secret. */
   readonly is_known_to_project: boolean;
 }

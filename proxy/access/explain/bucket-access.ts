@@ -100,7 +100,7 @@ export function bucketAccess(parts: AccessParts) {
       const row = { account: whole.name, system: whole.system };
       const account = { ...whole, system: await shownFields(parts, row, [accountAclField]) };
       const rules = accessRules(parts.settings);
-      const signers = { authenticator, rules, clock };
+      const signers = { objects, authenticator, rules, clock };
       const ofAcls = aclSubjects(
         { ...bucket, metadata: await withoutEndedKeys(signers, bucket) },
         { ...account, metadata: await withoutEndedKeys(signers, { ...whole, ...row }) },

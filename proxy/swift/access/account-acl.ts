@@ -90,7 +90,9 @@ function rightOf(caller: Caller, account: string, stored: Account): AccountRight
   return accountRights.find((right) => holds(acl[right]));
 }
 
-type RightServices = Pick<SwiftServices, 'objects' | 'authenticator'>;
+type RightServices = Pick<SwiftServices, 'authenticator'> & {
+  readonly objects: Pick<SwiftServices['objects'], 'accounts'>;
+};
 
 /** Loads the account's state, and a non-owner's right from its ACL, once per request. */
 export async function loadAccountRight(

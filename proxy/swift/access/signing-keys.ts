@@ -6,7 +6,13 @@ import { Compile } from 'typebox/schema';
 import { type Clock, isFailure } from '#common';
 import { CredentialRecord } from '#common/credential-record';
 import { type Chain, checkChain, isShownTo } from '#common/credentials';
-import { type Container, type Fields, isEndedKey, signingKeyNames } from '#objects';
+import {
+  type Container,
+  type Fields,
+  isEndedKey,
+  type ObjectService,
+  signingKeyNames,
+} from '#objects';
 import {
   type AccessRules,
   type Caller,
@@ -14,10 +20,18 @@ import {
   isOwner,
   type Signer,
 } from '../../access/caller.ts';
-import { type Authenticator, type Identity, memberOf, parentOf } from '../../authenticator.ts';
+import {
+  type Authenticator,
+  accountOf,
+  type Identity,
+  memberOf,
+  parentOf,
+} from '../../authenticator.ts';
 import type { MetadataChange } from '../metadata.ts';
 import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
+import { loadAccountRight } from './account-acl.ts';
+import { noteKeyUser } from './key-users.ts';
 
 export interface SigningKey {
   readonly key: string;
@@ -33,7 +47,8 @@ export interface KeyRow {
 }
 
 export interface SignerDirectory {
-  readonly authenticator: Pick<Authenticator, 'findUser'>;
+  readonly objects: Pick<ObjectService, 'accounts' | 'records'>;
+  readonly authenticator: Authenticator;
   readonly rules: AccessRules;
   readonly clock: Clock;
 }
@@ -45,6 +60,10 @@ export const StoredSigner = Type.Object({
   name: Type.String(),
   /** The user had a role that owns the account, and the credential needs that role. */
   hasRole: Type.Optional(Type.Boolean()),
+  /** The account ACL made the user `admin`, and the credential needs that entry. */
+  byAcl: Type.Optional(Type.Boolean()),
+  /** The other users who were shown the key. It works only while they are enabled. */
+  readers: Type.Optional(Type.Array(Type.String())),
   /** Release 0.7 wrote none, and showed the key to all owners. */
   record: Type.Optional(CredentialRecord),
 });
@@ -52,6 +71,8 @@ export type StoredSigner = Static<typeof StoredSigner>;
 
 /** With the key's digest, since an earlier release replaces the key and leaves this field. */
 const keySigner = Compile(Type.Object({ digest: Type.String(), ...StoredSigner.properties }));
+
+const readersMax = 32;
 
 const signerField = (name: string): string => `${name}-signer`;
 
@@ -114,17 +135,23 @@ export const signerOf = (row: Omit<KeyRow, 'account'>, name: string): Signer =>
 
 /** The state of a key or a share link of the account. */
 export function checkSigner(
-  { authenticator, rules, clock }: SignerDirectory,
+  directory: SignerDirectory,
   account: string,
   stored: StoredSigner | undefined,
 ): Promise<Chain<Identity>> {
+  const { authenticator, rules, clock } = directory;
   return checkChain(recordOf(stored), {
     nowMs: clock.latestUs() / 1000,
     findHolder: async (parent) => {
+      for (const reader of stored?.readers ?? [])
+        if (!(await authenticator.findUser?.(reader, undefined))) return undefined;
       const identity = await authenticator.findUser?.(parent.userId, parent.projectId, parent);
-      const suffices =
-        stored?.hasRole !== true || isOwner({ identity, referer: undefined, rules }, account);
-      return suffices ? identity : undefined;
+      const caller = { identity, referer: undefined, rules };
+      if (stored?.byAcl !== true)
+        return stored?.hasRole !== true || isOwner(caller, account) ? identity : undefined;
+      const withAcl = { ...caller, rights: new Map(), accountStates: new Map() };
+      await loadAccountRight(withAcl, account, directory);
+      return isOwner(withAcl, account) ? identity : undefined;
     },
   });
 }
@@ -140,18 +167,61 @@ export async function withoutEndedKeys(directory: SignerDirectory, row: KeyRow):
   return metadata;
 }
 
-/** The row's metadata with only the caller's keys. Swift's account ACL `admin` reveals all. */
+/** The row's metadata with only the caller's keys and the project's. */
 export async function withOwnKeys(
   directory: SignerDirectory,
   row: KeyRow,
-  { identity, rights }: Caller,
+  { identity }: Caller,
 ): Promise<Fields> {
   let metadata = await withoutEndedKeys(directory, row);
-  if (rights?.get(row.account) === 'admin') return metadata;
   for (const name of signingKeyNames)
     if (!isShownTo(recordOf(storedSignerOf(row, name)), identity?.userId))
       metadata = without(metadata, name);
   return metadata;
+}
+
+/**
+ * As in Swift, the account ACL `admin` reveals the account's keys. The caller is first recorded as
+ * their reader, so that they do not outlive that user either.
+ */
+export async function withAccountKeys(
+  directory: SignerDirectory,
+  row: KeyRow,
+  caller: Caller,
+): Promise<Fields> {
+  let own = await withOwnKeys(directory, row, caller);
+  const userId = caller.identity?.userId;
+  if (userId === undefined || caller.rights?.get(row.account) !== 'admin') return own;
+  const working = await withoutEndedKeys(directory, row);
+  for (const name of signingKeyNames) {
+    const key = working[name];
+    if (key && !own[name] && (await addReader(directory, row, { name, userId })))
+      own = { ...own, [name]: key };
+  }
+  return own;
+}
+
+/** Whether the user is now a reader of the key that `row` has. */
+async function addReader(
+  { objects, authenticator }: SignerDirectory,
+  row: KeyRow,
+  { name, userId }: { readonly name: string; readonly userId: string },
+): Promise<boolean> {
+  const isReader = (of: Omit<KeyRow, 'account'>) =>
+    of.metadata[name] === row.metadata[name] &&
+    storedSignerOf(of, name)?.readers?.includes(userId) === true;
+  if (isReader(row)) return true;
+  if (!(await authenticator.findUser?.(userId, undefined))) return false;
+  const addTo = (present: Omit<KeyRow, 'account'>) => {
+    const signer = storedSignerOf(present, name);
+    const readers = [...new Set([...(signer?.readers ?? []), userId])];
+    if (!signer || present.metadata[name] !== row.metadata[name] || readers.length > readersMax)
+      return {};
+    const field = JSON.stringify({ ...signer, readers });
+    return { system: { ...present.system, [signerField(name)]: field } };
+  };
+  await noteKeyUser(objects.records, userId, row.account);
+  return isReader(await objects.accounts.update(row.account, addTo, { frees: true }));
 }
 
 const without = (fields: Fields, name: string): Fields =>
@@ -182,11 +252,16 @@ export async function newSigner(
 /** The caller, if the change sets a key. */
 export async function findKeySetter(
   directory: SignerDirectory,
-  { identity, account }: { readonly identity: Identity | undefined; readonly account: string },
+  { identity, rights, account }: Pick<Caller, 'identity' | 'rights'> & { readonly account: string },
   { set }: MetadataChange,
 ): Promise<StoredSigner | undefined> {
   if (identity === undefined || !signingKeyNames.some((name) => set.has(name))) return undefined;
-  return await newSigner(directory, { identity, account });
+  const signer = await newSigner(directory, { identity, account });
+  if (signer === undefined) return undefined;
+  const byAcl = rights?.get(account) === 'admin';
+  if (account !== accountOf(signer.project))
+    await noteKeyUser(directory.objects.records, signer.id, account);
+  return { ...signer, ...(byAcl && { byAcl }) };
 }
 
 /** Records who sets the keys, so that their URLs do not exceed or outlive that user. */
@@ -199,8 +274,10 @@ export function withSigners(
   for (const name of signingKeyNames) {
     const key = set.get(name);
     if (key !== undefined || removed.has(name)) delete next[signerField(name)];
-    if (key !== undefined && setter !== undefined)
-      next[signerField(name)] = JSON.stringify({ ...setter, digest: hash('sha256', key) });
+    if (key === undefined || setter === undefined) continue;
+    // Setting the same key again takes it from none of its readers.
+    const readers = storedSignerOf({ metadata: { [name]: key }, system }, name)?.readers;
+    next[signerField(name)] = JSON.stringify({ ...setter, readers, digest: hash('sha256', key) });
   }
   return next;
 }

@@ -7,7 +7,7 @@ import { withBound } from '../../access/names/holders.ts';
 import { accountAclNames } from '../../access/names/named-documents.ts';
 import type { Reply } from '../../exchange.ts';
 import { cleanAccountAcl, domainOf } from '../access/account-acl.ts';
-import { findKeySetter, withOwnKeys, withSigners } from '../access/signing-keys.ts';
+import { findKeySetter, withAccountKeys, withSigners } from '../access/signing-keys.ts';
 import { containerStyle, listingReply, readFormat, readRange } from '../containers/listing.ts';
 import { byName, pagedListing } from '../containers/paged-listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
@@ -62,7 +62,7 @@ async function accountHeaders(
     headers[`${name}-Bytes-Used`] = part.bytes;
   }
   const row = { ...account, account: account.name };
-  writeMetadata(headers, 'account', await withOwnKeys(services, row, caller));
+  writeMetadata(headers, 'account', await withAccountKeys(services, row, caller));
   writeQuoting(headers, 'Account', account.system);
   writeQuotas(headers, account);
   const acl = (await shownFields(services, row, [accountAclField]))[accountAclField];

@@ -135,11 +135,7 @@ export const putContainer: Operation<ContainerRequest, Settings> = async (
 ) => {
   const { exchange, path, caller } = request;
   const change = readMetadata(exchange, 'container');
-  const setter = await findKeySetter(
-    services,
-    { identity: caller.identity, account: path.account },
-    change,
-  );
+  const setter = await findKeySetter(services, { ...caller, account: path.account }, change);
   const fields = withBound(applyFields(exchange, {}, services), await bindAcls(request, services));
   const system = withSigners(fields, change, setter);
   const metadata = applyChange({}, change);
@@ -191,11 +187,7 @@ async function changeContainer(
   const { exchange, path, caller } = request;
   const bound = await bindAcls(request, services);
   const change = readMetadata(exchange, 'container');
-  const setter = await findKeySetter(
-    services,
-    { identity: caller.identity, account: path.account },
-    change,
-  );
+  const setter = await findKeySetter(services, { ...caller, account: path.account }, change);
   await settings.change((present) => {
     refuseEndedKeys(present, change);
     return {

@@ -88,14 +88,17 @@ async function ofUser(parts: CredentialParts, user: string): Promise<ListedCrede
     ...(await identity.credentials.list({ userId })),
     ...(await parts.volumes().list({ projectIds, userId })),
   ];
-  for (const account of projectIds.map(accountOf))
+  const others = await objects.links.accountsOf(userId);
+  for (const account of new Set([...projectIds.map(accountOf), ...others]))
     all.push(
       ...(await objects.iamUsers.credentials(account)),
       ...(await objects.links.list(account)),
     );
   return all.filter(
-    ({ record, isKnownToProject, projectId }) =>
-      record.parent?.userId === userId || (isKnownToProject && projectIds.includes(projectId)),
+    ({ record, readers, isKnownToProject, projectId }) =>
+      record.parent?.userId === userId ||
+      readers?.includes(userId) ||
+      (isKnownToProject && projectIds.includes(projectId)),
   );
 }
 
@@ -189,6 +192,7 @@ async function viewsOf(
       created_at: timeOf(createdAtMs),
       expires_at: timeOf(expiresAtMs),
       last_used_at: timeOf(one.lastUsedAtMs),
+      readers: one.readers ?? [],
       is_known_to_project: one.isKnownToProject === true,
     });
   }
