@@ -7,6 +7,7 @@ import { recoveredConnector } from './compare-attachments.ts';
 import { compareBackups } from './compare-backups.ts';
 import { compareVolumes } from './compare-volumes.ts';
 import type { ComparisonParts, StoredVolume } from './comparison.ts';
+import { compareOffers } from './restored-offers.ts';
 import { findUnknownVolume } from './unknown-volumes.ts';
 
 export interface VolumeRecovery {
@@ -31,6 +32,7 @@ export function volumeRecovery(core: VolumeCore): VolumeRecovery {
     async *compare(parts) {
       yield* compareBackups({ ...parts, core });
       yield* compareVolumes({ ...parts, core });
+      yield* compareOffers(core);
     },
     findUnknown: (parts, stored) => findUnknownVolume({ ...parts, core }, stored),
     recoveredAttachments: (server) =>

@@ -24,6 +24,7 @@ import type { Db, Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { keptHolderOf, reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
+import { isRestoredOffer } from '../recovery/restored-offers.ts';
 import { visibleRow } from '../rows.ts';
 import { scheduledSnapshots } from '../schedules/schedule-rows.ts';
 import { beginRowOperation } from '../status/operations.ts';
@@ -214,9 +215,10 @@ async function accept(
   const state =
     offered &&
     (await core.users.stateOf(parseRecord(offered.record_json), offered.source_project_id));
+  const isRestored = offered !== undefined && (await isRestoredOffer(core, offered));
   const accepted = await core.changeOf(projectId, async (transaction) => {
     const row = await findRow(transaction, 'volume_transfer', { id: transferId });
-    if (row === undefined) throw notFound('Transfer', transferId);
+    if (row === undefined || isRestored) throw notFound('Transfer', transferId);
     const presented = Buffer.from(hashOf(row.salt, key));
     if (!timingSafeEqual(presented, Buffer.from(row.key_hash)))
       throw volumeFailure('refused', {
