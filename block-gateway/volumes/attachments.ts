@@ -10,6 +10,7 @@ import { isVolumeId } from '../engine/head/head.ts';
 import type { Attachment, AttachmentCredentials, AttachRequest } from './service.ts';
 
 export const attachmentTable = 'volume-attach';
+export const useNotedEveryMs = 600_000;
 const attachmentsMax = 1000;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 
@@ -151,6 +152,13 @@ export class Attachments {
     return (await this.find(volume, id))?.record;
   }
 
+  async noteUse(volume: string, id: string): Promise<void> {
+    const usedUs = this.options.clock.nowUs();
+    const row = await this.find(volume, id);
+    if (row !== undefined && Math.abs(usedUs - (row.usedUs ?? 0)) >= useNotedEveryMs * 1000)
+      await this.changeIfFound(volume, id, (present) => ({ ...present, usedUs }));
+  }
+
   async revoke(volume: string, id: string): Promise<void> {
     await this.options.tables.delete(refOf(volume, id));
   }
@@ -244,9 +252,9 @@ export const missingAttachment = (volumeId: string, attachment: string) =>
   );
 
 function withoutNonces(row: AttachmentRow): Attachment {
-  const { id, volume, mode, note, createdUs, snapshot, record } = row;
+  const { id, volume, mode, note, createdUs, snapshot, record, usedUs } = row;
   const optional = { ...(snapshot !== undefined && { snapshot }), ...(record && { record }) };
-  return { id, volume, mode, note, createdUs, ...optional };
+  return { id, volume, mode, note, createdUs, ...optional, ...(usedUs && { usedUs }) };
 }
 
 function authenticated(row: AttachmentRow, nonce: string): AuthenticatedAttachment {
@@ -281,6 +289,7 @@ function decodeRow(meta: Buffer): AttachmentRow {
     nonce: fields.text('nonce'),
     ...(next === undefined ? {} : { next }),
     ...(json.record !== undefined && { record: fields.text('record') }),
+    ...(json.usedUs !== undefined && { usedUs: fields.whole('usedUs') }),
     ...(version === 2 && { snapshot: fields.text('snapshot') }),
     ...(typeof json.multiattach === 'boolean' && { multiattach: json.multiattach }),
     ...(json.generation !== undefined && { generation: fields.whole('generation') }),

@@ -21,7 +21,7 @@ import type {
   NbdRelay,
   StatusRun,
 } from '../nbd/exports.ts';
-import type { AuthenticatedAttachment } from './attachments.ts';
+import { type AuthenticatedAttachment, useNotedEveryMs } from './attachments.ts';
 import { isMovable } from './holder/held-volume.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';
 import { holds } from './holder/holding.ts';
@@ -96,6 +96,7 @@ class VolumeExports implements NbdExports {
   /** By volume, each connection's disconnect function and grant. */
   private readonly cuts = new Map<string, Map<() => void, Granted>>();
   private readonly sessions: Sessions;
+  private readonly useNotedMs = new WeakMap<Granted, number>();
 
   constructor(volumes: VolumesOfGateway, options: VolumeExportsOptions) {
     this.volumes = volumes;
@@ -121,8 +122,21 @@ class VolumeExports implements NbdExports {
     const errors: unknown[] = [];
     await inParallel(connections, checksInFlightMax, async ([cut, by]) => {
       if (await isRefused(by).catch((error: unknown) => void errors.push(error))) cut();
+      else this.noteUse(by);
     });
     if (errors.length > 0) throw errors[0];
+  }
+
+  /** The client does not wait for the write. */
+  private noteUse(granted: Granted): void {
+    const { project, volume, attachment } = granted;
+    if (project === undefined || attachment === undefined) return;
+    const { clock, log } = this.volumes.routerParts.context;
+    if (clock.monotonicMs() - (this.useNotedMs.get(granted) ?? -Infinity) < useNotedEveryMs) return;
+    this.useNotedMs.set(granted, clock.monotonicMs());
+    void this.volumes.attachments
+      .noteUse(volume, attachment)
+      .catch((err: unknown) => log.info({ err, volume }, "an export's use was not noted"));
   }
 
   async find(name: string, client: NbdClient): Promise<NbdExportInfo | undefined> {
@@ -207,6 +221,7 @@ class VolumeExports implements NbdExports {
       release();
       throw error;
     }
+    this.noteUse(granted);
     return { ...opened, isImmutable: isImmutable(granted, info), meter, release };
   }
 

@@ -156,6 +156,8 @@ export interface Attachment {
   readonly createdUs: number;
   /** Who holds its secret (docs/formats/credential-record.md). The gateway only passes it on. */
   readonly record?: string;
+  /** When a network client last had it open, to within `useNotedEveryMs`. */
+  readonly usedUs?: number;
 }
 
 /** Returned by `attach` and `credentials`, but not in listings. */

@@ -83,6 +83,7 @@ export interface EngineCredentials {
   readonly pskKey: string;
   /** A `CredentialRecord` as JSON. */
   readonly record?: string;
+  readonly usedUs?: number;
 }
 
 export interface EngineBackupStore {

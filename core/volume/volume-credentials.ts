@@ -6,7 +6,7 @@ import { findOnlyMatch } from '#common/input/only-match';
 import { unlessMissing } from '#core/operations';
 import { findRows, updateRows } from '#core/state';
 import type { VolumeCore } from './core.ts';
-import { findRecord, projectRecord, replaceRecord } from './exports/export-records.ts';
+import { findStored, projectRecord, replaceRecord } from './exports/export-records.ts';
 import { engineIdOf } from './exports/export-rows.ts';
 import { operatorUser } from './operator/parts.ts';
 import { findRow } from './rows.ts';
@@ -44,10 +44,7 @@ export class VolumeCredentials {
   async list(filter: VolumeCredentialFilter): Promise<ListedCredential[]> {
     const { core } = this;
     const listed: ListedCredential[] = [];
-    const add = async (
-      fields: Pick<ListedCredential, 'kind' | 'id' | 'name' | 'record' | 'isKnownToProject'>,
-      volumeId: string,
-    ) => {
+    const add = async (fields: Omit<ListedCredential, 'projectId' | 'state'>, volumeId: string) => {
       const volume = await findRow(core.db, 'volume', volumeId);
       if (volume === undefined) return;
       const { id, name, project_id: projectId } = volume;
@@ -56,13 +53,17 @@ export class VolumeCredentials {
     };
     for (const row of await this.select('volume_attachment', filter)) {
       const [attachment] = await findRows(core.db, 'volume_attachment', row);
-      const stored = attachment?.connected === 1 ? await findRecord(core, attachment) : undefined;
-      if (attachment?.connected !== 1 || (!stored && attachment.server_id !== null)) continue;
+      if (attachment?.connected !== 1) continue;
+      const { record: stored, lastUsedAtMs } = await findStored(core, attachment);
+      if (!stored && attachment.server_id !== null) continue;
       const record = { createdAtMs: Math.floor(attachment.created_at_us / 1000), ...stored };
       // Release 0.7 showed every secret to all members, and its records have no time.
       const isKnownToProject = stored?.parent === undefined || stored.createdAtMs === undefined;
       const name = attachment.export_name ?? attachment.host ?? undefined;
-      await add({ kind: 'export', id: row.id, name, record, isKnownToProject }, row.volume_id);
+      await add(
+        { kind: 'export', id: row.id, name, record, isKnownToProject, lastUsedAtMs },
+        row.volume_id,
+      );
     }
     for (const row of await this.select('volume_transfer', filter)) {
       const [offer] = await findRows(core.db, 'volume_transfer', row);

@@ -110,6 +110,38 @@ test("ending a bucket's links also ends those that reach it from another bucket"
   expect(await served()).toEqual([true, false, false, false, false]);
 });
 
+test('no key outlives a user whom the account ACL let read or set it', async () => {
+  const owner = await maker.logIn(await newUser('ida', 'mill'));
+  const guest = await maker.logIn(await newUser('jon', 'yard'));
+  const account = `${cloud.info.endpoints.swift}/AUTH_${owner.projectId}`;
+  const header = 'x-account-meta-temp-url-key';
+  const post = ({ token }: typeof owner, headers: object, url = account) =>
+    fetch(url, { method: 'POST', headers: { 'x-auth-token': token, ...headers } });
+  const admit = (...admin: string[]) =>
+    post(owner, { 'x-account-access-control': JSON.stringify({ admin }) });
+  const { url, bucket } = await maker.object(owner, { 'x-container-meta-temp-url-key': 'unread' });
+  const keys = ['unread', 'read', 'set'];
+  const served = () => Promise.all(keys.map((key) => signedLink('', url, key).works()));
+  const headersAt = async (at: string) =>
+    (await fetch(at, { headers: { 'x-auth-token': guest.token } })).headers;
+  await post(owner, { [header]: 'read' });
+  await admit(`${guest.projectId}:${guest.userId}`);
+  await post(guest, { [`${header}-2`]: 'set' });
+  expect((await headersAt(account)).get(header)).toBe('read');
+  expect((await headersAt(`${account}/${bucket}`)).has('x-container-meta-temp-url-key')).toBe(
+    false,
+  );
+  await post(owner, { [header]: 'read' });
+  expect(await served()).toEqual([true, true, true]);
+  await admit();
+  expect(await served()).toEqual([true, true, false]);
+  const said = await cloud.pileus(['user', 'delete', 'jon']);
+  expect(said).toMatch(/These stop with jon:.*temporary-url-key +- +ida/s);
+  expect(await served()).toEqual([true, false, false]);
+  await post(owner, { [header]: 'set' });
+  expect(await served()).toEqual([true, false, true]);
+});
+
 const shouldWork = ({ isStopped, user, parent }: Modelled): boolean =>
   isStopped !== true && (user?.state ?? 'enabled') === 'enabled' && (!parent || shouldWork(parent));
 
@@ -210,7 +242,7 @@ test('a credential works exactly while its whole chain does, also after a restar
     await compare('creation');
     await until(
       () => operator.call('credential-list', { project: 'shop' }),
-      (listed) => new Set(listed.flatMap((one) => (one.last_used_at ? one.kind : []))).size === 6,
+      (listed) => new Set(listed.flatMap((one) => (one.last_used_at ? one.kind : []))).size === 7,
     );
     const steps = [...revocations, ...others];
     while (steps.length > 0)
@@ -227,12 +259,18 @@ test('a credential works exactly while its whole chain does, also after a restar
 test('a restore of the database undoes no revocation', async () => {
   for (const name of ['x', 'y', 'z']) users.push(await newUser(name));
   await createAll();
+  const giver = await maker.logIn(await newUser('giver', 'charity'));
+  const withdrawn = await maker.kinds['transfer-offer'](giver);
   const [backup, passphrase] = [join(cloud.data, '..', 'backup'), { input: 'a long passphrase\n' }];
   await cloud.pileus(['backup', 'create', backup], passphrase);
+  await maker.must(giver, 'DELETE', `/volume/v3/os-volume-transfer/${withdrawn.id}`);
   for (const step of revocations.toReversed()) await step();
   await cloud.down();
   await cloud.pileus(['backup', 'restore', backup], passphrase);
   await cloud.restart();
+  expect(await withdrawn.works()).toBe(false);
+  await operator.call('recovery-repair');
+  for (const one of all) if (one.kind === 'transfer-offer') one.isStopped = true;
   await compare('a restore');
   expect(await cloud.pileus(['backup', 'review', 'list'])).toContain(
     'was deleted after the backup',

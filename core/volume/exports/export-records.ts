@@ -17,8 +17,15 @@ export async function findRecord(
   core: VolumeCore,
   row: Row,
 ): Promise<CredentialRecord | undefined> {
+  return (await findStored(core, row)).record;
+}
+
+export async function findStored(core: VolumeCore, row: Row) {
   const stored = await unlessMissing(core.engine.credentials(row.volume_id, engineIdOf(row)));
-  return stored?.record === undefined ? undefined : parseRecord(stored.record);
+  return {
+    record: stored?.record === undefined ? undefined : parseRecord(stored.record),
+    lastUsedAtMs: stored?.usedUs && Math.floor(stored.usedUs / 1000),
+  };
 }
 
 /** The secret of a server's disk is only for the compute service. */
