@@ -9,12 +9,13 @@ import { withCode, withMessage } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { NbdClient, withNbd } from '../../cli/storm/nbd-client.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { overwrite, raceForLock, type Send } from '../support/key-races.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import type { S3Keys } from '../support/s3-client.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
+import { CredentialMaker, password as userPassword } from './credential-kinds.ts';
 import { bytesOf, md5, mib } from './test-data.ts';
 
 let cloud: TestCloud;
@@ -126,6 +127,29 @@ test('all members refuse a suspended key of either kind at once, and its session
   }
   const unknown = a.call('user-key-suspend', { key: 'none' });
   await expect(unknown).rejects.toThrow(withCode('key-missing'));
+});
+
+test("a disabled user's open NBD connections end on all members within 2 s", async () => {
+  const fields = { name: 'kvm', project: 'kvm', password: userPassword, role: 'member' };
+  const { id: userId, project_id: projectId } = await a.call('user-create', fields);
+  const maker = new CredentialMaker(cloud.info, { userId, projectId });
+  const login = await maker.logIn({ userId, projectId });
+  const uris: string[] = [];
+  for (const member of [a, b, c]) {
+    const path = `/volume/v3/volumes/${await maker.volume(login)}/exports`;
+    const { uri } = (await maker.must(login, 'POST', path, { export: {} })).export.connection;
+    uris.push(uri.replace(/:\d+\//, `:${new URL(member.url('nbd')).port}/`));
+  }
+  const disks = await Promise.all(uris.map((uri) => NbdClient.connect(uri)));
+  const block = bytesOf(512);
+  for (const disk of disks) await disk.write(0, block);
+  await b.call('user-disable', { name: userId });
+  await sleep(2_000);
+  for (const disk of disks) await expect(disk.write(0, block)).rejects.toThrow();
+  for (const uri of uris) await expect(NbdClient.connect(uri)).rejects.toThrow();
+  await c.call('user-enable', { name: userId });
+  for (const uri of uris)
+    expect(md5(await until(() => withNbd(uri, (disk) => disk.read(0, 512))))).toBe(md5(block));
 });
 
 test('a command sends its file to the controller, and the created key reaches all members', async () => {
