@@ -12,7 +12,15 @@ import { Session, unless } from '../../../servers/session.ts';
 import { type DataOptions, folderOf, print } from '../../options.ts';
 import { linksRoot } from './domain-xml.ts';
 import { exportPrefix, GuestVolume } from './guest-volume.ts';
-import { caFile, findHostLogin, type HostLogin, loginFile, requireRoot } from './host-login.ts';
+import {
+  caFile,
+  findHostLogin,
+  type Host,
+  type HostLogin,
+  loginFile,
+  openHost,
+  requireRoot,
+} from './host-login.ts';
 
 const hookFile = '/etc/libvirt/hooks/qemu.d/pileus';
 const profiles = '/etc/apparmor.d';
@@ -38,7 +46,9 @@ const requests = [
   ['DELETE', 'volumes/*/exports/*'],
 ] as const;
 
-export async function installHook(options: DataOptions): Promise<void> {
+export async function installHook(
+  options: DataOptions & { readonly rotate?: true },
+): Promise<void> {
   requireRoot();
   if (!fs.existsSync('/etc/libvirt'))
     throw new Failure(
@@ -56,24 +66,32 @@ export async function installHook(options: DataOptions): Promise<void> {
     ...(own.caFile && { caFile }),
     ...(own.region && { region: own.region }),
   };
-  const login = await ensureLogin(session, place);
+  const known = findHostLogin();
+  const login = await ensureLogin(session, place, { known, rotates: options.rotate === true });
   replaceFile(loginFile, JSON.stringify(login), 0o600);
   replaceFile(hookFile, hookScript(), 0o755);
   allowSockets();
   reloadLibvirt();
+  await moveExports(await openHost());
   print(
     `Installed ${hookFile}. It takes volumes as ${session.user.name} of the project ${session.project.name}.`,
   );
+  const former = credentialIdOf(known);
+  if (former !== undefined && former !== credentialIdOf(login))
+    print(
+      `This host no longer uses its former login. Unless another host does, run: openstack application credential delete ${former}`,
+    );
   print('To give a guest a volume, run: pileus volume plug VOLUME GUEST');
 }
 
-/** The exports of running guests end with their credential, so one that still works is kept. */
+/** Keeps the credential that an earlier installation created, while it works. */
 async function ensureLogin(
   session: Session,
   place: Omit<HostLogin['credentials'], 'auth'>,
+  { known, rotates }: { readonly known: HostLogin | undefined; readonly rotates: boolean },
 ): Promise<HostLogin> {
-  const known = findHostLogin();
-  if (known !== undefined) {
+  const isGiven = process.env.OS_AUTH_TYPE === 'v3applicationcredential';
+  if (known !== undefined && !isGiven && !rotates) {
     const credentials = { ...place, auth: known.credentials.auth };
     const former = await findSession(credentials);
     if (former?.user.id === session.user.id && former.project.id === session.project.id)
@@ -81,12 +99,27 @@ async function ensureLogin(
   }
   const name = `${exportPrefix}${hostname().replace(/\W/g, '-').slice(0, 32)}-${randomHex(systemRandom, 6)}`;
   const description = `The libvirt hook of ${hostname()}`;
-  const auth =
-    process.env.OS_AUTH_TYPE === 'v3applicationcredential'
-      ? session.credentials.auth
-      : authOf(await createCredential(session, { name, description, requests }));
+  const auth = isGiven
+    ? session.credentials.auth
+    : authOf(await createCredential(session, { name, description, requests }));
   return { exportName: known?.exportName ?? name, credentials: { ...place, auth } };
 }
+
+/** An export ends with its credential. Repeating its creation moves it, and keeps its secret. */
+async function moveExports({ cloud: { api }, exportName: name }: Host): Promise<void> {
+  for (const { id, guest } of GuestVolume.all()) {
+    const isOwn = (await api.find('volume', id)) && (await api.findExport(id, name));
+    const problem = isOwn
+      ? (await api.ensureExport(id, { name, tls: true })).problem
+      : 'The new login has no export of it.';
+    if (problem === undefined) continue;
+    const message = `The hook is installed, but the guest ${guest} still uses volume ${id} with the former login. ${problem} Keep that login until the guest has stopped or migrated`;
+    throw new Failure('conflict', 'volume-in-use', message);
+  }
+}
+
+const credentialIdOf = (login: HostLogin | undefined): string | undefined =>
+  Object(login?.credentials.auth).identity?.application_credential?.id;
 
 const findSession = (credentials: Credentials) =>
   unless('missing', unless('denied', Session.open(credentials)));
@@ -95,7 +128,7 @@ export function uninstallHook(): void {
   const login = findHostLogin();
   for (const volume of GuestVolume.all()) volume.refuseOtherGuest();
   for (const file of [hookFile, loginFile, caFile]) fs.rmSync(file, { force: true });
-  const id: unknown = Object(login?.credentials.auth).identity?.application_credential?.id;
+  const id = credentialIdOf(login);
   print(
     `Removed the hook.${id ? ` Its login stays valid until: openstack application credential delete ${id}` : ''}`,
   );

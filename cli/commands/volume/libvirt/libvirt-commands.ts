@@ -29,6 +29,7 @@ const hookCommand = (): Command =>
   groupCommand('hook', "let this KVM host take and return its guests' volumes by itself", [
     new Command('install')
       .description("install libvirt's hook, with a login to the project of the loaded openrc")
+      .option('--rotate', 'replace the stored login, while the guests keep running')
       .addOption(dataOption())
       .action(async (options) => (await import('./install-hook.ts')).installHook(options)),
     new Command('uninstall')
