@@ -1,6 +1,6 @@
 /** Issues, lists, ends and hands over share links and temporary URL keys. */
 import { Buffer } from 'node:buffer';
-import { assert, Failure, isFailure, randomHex } from '#common';
+import { assert, Failure, inParallel, isFailure, randomHex } from '#common';
 import type { ListedCredential, Parent } from '#common/credentials';
 import { type Container, isEndedKey, shareLinksOf, signingKeyNames, withShareLink } from '#objects';
 import { accessRules } from '../access/caller.ts';
@@ -38,14 +38,15 @@ export interface NewLink extends BucketPath {
   readonly token: string;
 }
 
-type Parts = Pick<AccessParts, 'objects' | 'clock' | 'random'> & SignerDirectory;
+type Parts = Pick<AccessParts, 'objects' | 'clock' | 'random'> &
+  SignerDirectory & { readonly linksMax: number };
 
-/** The unexpired links of one project. */
-const linksMax = 10_000;
 const pageRows = 500;
+const deletionsInFlightMax = 16;
 
-export function linkAdmin(given: AccessParts) {
-  const parts = { ...given, rules: accessRules(given.settings) };
+/** `linksMax` is for the links of one project that have neither expired nor been ended. */
+export function linkAdmin(given: AccessParts, linksMax = 10_000) {
+  const parts = { ...given, linksMax, rules: accessRules(given.settings) };
   return {
     create: async (link: NewLink) => {
       const identity = await given.authenticator.validateToken(link.token);
@@ -69,7 +70,7 @@ export function linkAdmin(given: AccessParts) {
 }
 
 async function createLink(parts: Parts, wanted: NewLink, signer: StoredSigner) {
-  const { objects, clock, random } = parts;
+  const { objects, clock, random, linksMax } = parts;
   const { account, container, object } = wanted;
   const expiresS = Math.floor(wanted.expiresAtMs / 1000);
   if (expiresS * 1e6 <= clock.latestUs())
@@ -79,7 +80,9 @@ async function createLink(parts: Parts, wanted: NewLink, signer: StoredSigner) {
   for (const { name } of oldest.entries)
     if (Number.parseInt(name, 10) * 1e6 < clock.earliestUs())
       await deleteLink(parts, account, name);
-  if ((await objects.records.count(linksOf(account))) >= linksMax) {
+  const isFull = async () => (await objects.records.count(linksOf(account))) >= linksMax;
+  if (await isFull()) await deleteEndedLinks(parts, account);
+  if (await isFull()) {
     const message = `The project has ${linksMax} share links, which is the limit. End some, or use presigned URLs`;
     throw new Failure('conflict', 'too-many-links', message);
   }
@@ -116,6 +119,23 @@ async function deleteLink({ objects: { records } }: Parts, account: string, name
   await records.delete(useRecordOf(linkIdOf(account, name)));
 }
 
+/** The links are read before their buckets, so a new link never appears ended. */
+async function deleteEndedLinks(parts: Parts, account: string): Promise<void> {
+  const stored = [...(await listAll(parts.objects.records, linksOf(account)))];
+  const links = stored.map(([name, text]) => ({ ...parseLink(text), name }));
+  for (const [container, ofBucket] of Map.groupBy(links, (link) => link.container)) {
+    const bucket = await findBucket(parts, account, container);
+    const ended = ofBucket.filter((link) => bucket === undefined || isLinkEnded(link, bucket));
+    await inParallel(ended, deletionsInFlightMax, ({ name }) => deleteLink(parts, account, name));
+  }
+}
+
+const findBucket = ({ objects }: Pick<Parts, 'objects'>, account: string, name: string) =>
+  objects.containers.open(account, name).catch((error: unknown) => {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  });
+
 async function* bucketsOf(
   { objects }: Parts,
   account: string,
@@ -126,9 +146,7 @@ async function* bucketsOf(
     const page = await objects.accounts.listContainers(account, { marker, limit: pageRows });
     for (const { name = '' } of page.entries) {
       marker = name;
-      const bucket = await objects.containers.open(account, name).catch((error: unknown) => {
-        if (!isFailure(error, 'missing')) throw error;
-      });
+      const bucket = await findBucket({ objects }, account, name);
       if (bucket !== undefined) yield bucket;
     }
     more = page.more;
