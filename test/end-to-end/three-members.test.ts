@@ -145,8 +145,9 @@ test("a disabled user's open NBD connections end on all members within 2 s", asy
   for (const disk of disks) await disk.write(0, block);
   await b.call('user-disable', { name: userId });
   await sleep(2_000);
-  for (const disk of disks) await expect(disk.write(0, block)).rejects.toThrow();
-  for (const uri of uris) await expect(NbdClient.connect(uri)).rejects.toThrow();
+  for (const disk of disks)
+    await expect(disk.write(0, block)).rejects.toThrow(/closed|ECONNRESET|EPIPE/);
+  for (const uri of uris) await expect(NbdClient.connect(uri)).rejects.toThrow('was refused');
   await c.call('user-enable', { name: userId });
   for (const uri of uris)
     expect(md5(await until(() => withNbd(uri, (disk) => disk.read(0, 512))))).toBe(md5(block));
