@@ -101,6 +101,8 @@ test("it has the credential's rights and quotas, and no others", async () => {
   expect(await volume('list', '--deleted', '--json')).toEqual([kept]);
   expect(await volume('undelete', 'web-1', '--json')).toMatchObject({ state: 'available' });
   await volume('delete', 'web-1', '--cascade');
+  await volume('create', 'web-1', '--size', '1GiB');
+  await volume('delete', 'web-1', '--now');
   const { id: successor } = await volume('create', 'web-1', '--size', '1GiB', '--json');
   const { name } = await volume('undelete', 'web-1', '--json');
   expect(await volume('show', 'web-1', '--json')).toMatchObject({ id: successor });

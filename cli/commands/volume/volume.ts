@@ -189,7 +189,7 @@ function deleteCommand(): Command {
   )
     .argument('<volume>', 'id or name')
     .option('--cascade', 'also delete its snapshots')
-    .option('--now', 'free its space at once, for good; also of a volume that is deleted already')
+    .option('--now', 'free its space at once, for good; for a deleted volume, give its ID')
     .option('--project <project>', "the volume's project, required unless it is the admin project")
     .action(async (volume: string, { data, json, ...rest }: DeleteOptions) => {
       const kept = await volumeCall({ data }, 'volume-delete', { volume, ...rest });

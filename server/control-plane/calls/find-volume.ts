@@ -32,7 +32,7 @@ export async function checkNameFree(
   );
 }
 
-/** Which volumes a name may mean. A deleted one is found only while it can be undeleted. */
+/** Which volumes a name may mean. With `any`, a deleted one only if no present one has the name. */
 type Among = 'present' | 'deleted' | 'any';
 
 export async function findVolume(
@@ -41,7 +41,8 @@ export async function findVolume(
   among: Among = 'present',
 ): Promise<OperatorVolume> {
   const { found, name } = await findMatches(parts, idOrName, among);
-  const volume = findOnlyMatch(found, { kind: 'volume', idOrName: name, describe });
+  const ranks = [(one: OperatorVolume) => !('keptUntilUs' in one)];
+  const volume = findOnlyMatch(found, { kind: 'volume', idOrName: name, describe, ranks });
   if (volume !== undefined) return volume;
   const [deleted] =
     among === 'present' ? (await findMatches(parts, idOrName, 'deleted')).found : [];

@@ -134,9 +134,9 @@ test('a deleted volume comes back with its data and snapshots, unless it was fre
 
   await machine.call('volume-delete', { volume: id, cascade: true });
   await machine.call('volume-create', { name: 'oops', size: 2 ** 20 });
-  await expect(machine.call('volume-delete', { volume: 'oops', now: true })).rejects.toThrow(
-    withCode('volume-name-ambiguous'),
-  );
+  await machine.call('volume-delete', { volume: 'oops', now: true });
+  const kept = await machine.call('volume-deleted-list', {});
+  expect(kept.filter(({ name }) => name === 'oops')).toMatchObject([{ id }]);
   await machine.call('volume-delete', { volume: id, now: true });
   await expect(machine.call('volume-undelete', { volume: id })).rejects.toThrow(
     withCode('no-such-volume'),

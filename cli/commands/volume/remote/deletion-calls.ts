@@ -51,7 +51,7 @@ export const deletionCalls: RemoteCalls = {
 
 const deleted = { status: 'deleted' };
 
-/** Fails if several volumes of these listings have the name. */
+/** A name means a deleted volume only if no other has it. Fails if it still means several. */
 async function findAmong(
   { api }: RemoteVolumes,
   idOrName: string,
@@ -59,7 +59,8 @@ async function findAmong(
 ): Promise<Volume | undefined> {
   const listings = await Promise.all(filters.map((filter) => api.list('volume', filter)));
   const all = listings.flat().map((one) => ({ ...one, name: one.name ?? '' }));
-  return findOnlyMatch(all, { kind: 'volume', idOrName, describe: (one) => one.status });
+  const ranks = [(one: Volume) => one.status !== deleted.status];
+  return findOnlyMatch(all, { kind: 'volume', idOrName, describe: (one) => one.status, ranks });
 }
 
 /** Only the volume's own answer has its deadline. */
