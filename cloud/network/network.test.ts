@@ -246,6 +246,13 @@ describe.each(engines)('networks on %s', (engine) => {
     expect((await call(admin, 'DELETE', '/v2.0/quotas/bbbb')).status).toBe(204);
   });
 
+  test('the default quotas hold a group with ten open ports for each floating IP', async () => {
+    const { quota } = (await call(admin, 'GET', '/v2.0/quotas/bbbb/default')).json;
+    const servers = Number(quota?.floatingip);
+    expect(quota?.security_group).toBeGreaterThan(servers + 2);
+    expect(quota?.security_group_rule).toBeGreaterThanOrEqual(servers * 10 * 2);
+  });
+
   test('subnet pools, SLAAC addresses and unique provider segments', async () => {
     const pool = await make(alice, 'subnetpools', 'subnetpool', {
       name: 'pool',

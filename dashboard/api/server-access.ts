@@ -75,7 +75,7 @@ async function removeEgress(group: SecurityGroup): Promise<void> {
 }
 
 /**
- * Servers share a group, since a project has few. One whose owner has changed what it admits keeps
+ * Servers share a group. One whose owner has changed what it admits keeps
  * its rules for its servers, and new ones get the next name.
  */
 export function sshGroupAmong(groups: readonly SecurityGroup[]): { name: string; exists: boolean } {
@@ -122,7 +122,7 @@ export async function openServerPort(
       usersOf(one).every(({ device_id }) => device_id === server.id),
   );
   if (group === undefined) {
-    // A project has few groups, and deleted servers leave theirs behind.
+    // Deleted servers leave their groups behind.
     for (const left of groups)
       if (usersOf(left).length === 0 && (await isOfDeletedServer(left)))
         await deleteSecurityGroup(left.id);

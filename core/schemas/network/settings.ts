@@ -211,8 +211,9 @@ export const networkSettings = declareSettings({
   portsMax: quota('Ports', 500),
   routersMax: quota('Routers', 10),
   floatingIpsMax: quota('Floating IPs', 50),
-  securityGroupsMax: quota('Security groups', 10),
-  securityGroupRulesMax: quota('Security group rules', 100),
+  // Above Neutron's defaults, because the command and the dashboard give each server a group.
+  securityGroupsMax: quota('Security groups', 100),
+  securityGroupRulesMax: quota('Security group rules', 1_000),
   firewallGroupsMax: quota('Firewall groups', 10),
   firewallPoliciesMax: quota('Firewall policies', 20),
   firewallRulesMax: quota('Firewall rules', 200),
