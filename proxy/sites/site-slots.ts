@@ -1,9 +1,11 @@
 /**
- * Numbers the websites that need a port, alike on all members. A slot stays with its project for
- * good, because browsers keep the storage and the service workers of an origin.
+ * Numbers the websites that need a port, alike on all members. Browsers keep the storage of an
+ * origin, so a slot is reused only when no other is left. Like the host name of a site, it passes
+ * to another project only after the deletion of the bucket.
  */
 import { type Clock, Failure, isFailure } from '#common';
-import type { ObjectService } from '#objects';
+import type { Container, ObjectService } from '#objects';
+import { websiteDocument } from '../s3/config/website.ts';
 
 export interface Site {
   readonly api: 's3' | 'swift';
@@ -17,6 +19,12 @@ export const slotCount = ranges.swift.end;
 export const projectSlotsMax = 30;
 
 export const apiOfSlot = (slot: number): Site['api'] => (slot < ranges.s3.end ? 's3' : 'swift');
+
+export const isStaticWeb = ({ metadata }: Pick<Container, 'metadata'>): boolean =>
+  ['web-index', 'web-listings'].some((name) => (metadata[name] ?? '').trim() !== '');
+
+const isPublished = (api: Site['api'], container: Container): boolean =>
+  api === 's3' ? container.system[websiteDocument.field] !== undefined : isStaticWeb(container);
 
 const partition = { kind: 'site-port', owner: '' };
 const cacheMs = 5_000;
@@ -79,14 +87,14 @@ export class SiteSlots {
     const table = await this.list();
     const held = slotIn(table, site);
     if (held !== undefined) return held;
-    const own = [...table].filter(
-      ([, { api, account }]) => api === site.api && account === site.account,
-    );
+    const ofApi = [...table].filter(([, { api }]) => api === site.api);
+    const own = ofApi.filter(([, { account }]) => account === site.account);
+    const mayGrow = own.length < projectSlotsMax;
     const { first, end } = ranges[site.api];
-    for (let slot = first; slot < end && own.length < projectSlotsMax; slot++)
+    for (let slot = first; slot < end && mayGrow; slot++)
       if (!table.has(slot) && (await this.take(slot, site, undefined))) return slot;
-    for (const [slot, former] of own)
-      if ((await this.isDeleted(former)) && (await this.take(slot, site, former))) return slot;
+    for (const [slot, former] of new Set([...own, ...(mayGrow ? ofApi : [])]))
+      if ((await this.yieldsTo(former, site)) && (await this.take(slot, site, former))) return slot;
     throw noSiteAddress(site, 'no port is left for the websites of its project');
   }
 
@@ -116,10 +124,10 @@ export class SiteSlots {
     }
   }
 
-  private async isDeleted({ account, container }: Site): Promise<boolean> {
+  private async yieldsTo({ api, account, container }: Site, successor: Site): Promise<boolean> {
     try {
-      await this.objects.containers.open(account, container);
-      return false;
+      const present = await this.objects.containers.open(account, container);
+      return account === successor.account && !isPublished(api, present);
     } catch (error) {
       if (isFailure(error, 'missing')) return true;
       throw error;

@@ -96,18 +96,24 @@ test("a port does not pass to another project with its bucket's name", async () 
   expect(await addressOf('moved')).not.toBe(former);
 });
 
-test('a project at its limit of ports reuses those of its deleted buckets', async () => {
+test('a project at its limit of ports reuses those of its former sites', async () => {
   const account = 'AUTH_green';
   const slots = new SiteSlots(world.objects, systemClock);
   const claim = (container: string) => slots.ensure({ api: 's3', account, container });
   const taken: number[] = [];
   for (let at = 0; at < projectSlotsMax; at++) {
-    await world.objects.containers.create({ account, name: `site-${at}` });
+    await publish(account, `site-${at}`);
     taken.push(await claim(`site-${at}`));
   }
   await expect(claim('more')).rejects.toThrow(withCode('no-site-address', 's3.websiteDomains'));
+  const container = await world.objects.containers.open(account, 'site-3');
+  await world.objects.objects.delete({ container, name: 'index.html' });
   await world.objects.containers.delete(account, 'site-3');
+  await publish(account, 'more');
   expect(await claim('more')).toBe(taken[3]);
+  const admin = bucketAdmin(world.objects, { clock: systemClock });
+  await admin.setOptions({ account, container: 'site-7' }, { website: false });
+  expect(await claim('further')).toBe(taken[7]);
 });
 
 test('behind a proxy, a site without a domain names the setting', async () => {

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Fields } from '#objects';
 import type { Reply } from '../../exchange.ts';
+import { isStaticWeb } from '../../sites/site-slots.ts';
 import { listingMax, xmlText } from '../containers/listing.ts';
 import { pagedListing } from '../containers/paged-listing.ts';
 import { refusedListingPage, type WebEntry, webStyle } from '../containers/web-listing.ts';
@@ -43,7 +44,7 @@ function siteOf({ metadata }: { readonly metadata: Fields }): Site {
     index: text('index'),
     error: text('error'),
     listings: isTrue(text('listings')),
-    isSite: text('index') !== '' || text('listings') !== '',
+    isSite: isStaticWeb({ metadata }),
     label: text('listings-label'),
     css: text('listings-css'),
     folderType: text('directory-type') || 'application/directory',
