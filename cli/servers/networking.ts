@@ -38,10 +38,15 @@ export async function prepareNetworking(
   }
   const group = { name: `server-${name}`.slice(0, 255) };
   const groupId = await create('security-groups', 'security_group', group);
+  // A new group lets all traffic out, which would lift the limits of the group `default`.
+  const rules = `${neutron}/security-group-rules`;
+  const egress = `${rules}?security_group_id=${groupId}&direction=egress`;
+  for (const { id } of await api.list(egress, 'security_group_rules', identified))
+    await api.remove(`${rules}/${id}`);
   const ranges = [{ protocol: 'tcp', first: 22, last: 22 }, ...(choice.port ?? [])];
   const distinct = new Map(ranges.map((one) => [`${one.first}-${one.last}/${one.protocol}`, one]));
   for (const { protocol, first, last } of distinct.values())
-    await api.create(`${neutron}/security-group-rules`, 'security_group_rule', {
+    await api.create(rules, 'security_group_rule', {
       security_group_id: groupId,
       direction: 'ingress',
       protocol,

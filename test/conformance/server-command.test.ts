@@ -109,6 +109,8 @@ test('a server of a distribution gets its user, ports, address and volume', asyn
   const rules = await all('network/v2.0/security-group-rules?remote_ip_prefix=0.0.0.0/0');
   const open = rules.map((rule) => `${rule.port_range_min}/${rule.protocol}`);
   expect(open.sort()).toEqual(['22/tcp', '53/udp']);
+  const ofGroup = `network/v2.0/security-group-rules?security_group_id=${rules[0].security_group_id}`;
+  expect(await all(`${ofGroup}&direction=egress`)).toEqual([]);
   expect(await json('stop web')).toMatchObject({ status: 'SHUTOFF', address: web.address });
   expect(await server('ssh web')).toMatchObject(failed(6, /server start web/));
   expect(await server('create web')).toMatchObject(failed(6, /already has/));
