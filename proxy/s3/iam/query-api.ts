@@ -11,7 +11,7 @@ import { xmlReply } from '../reply/reply.ts';
 import { isMethodRefusal, methodNotAllowed } from '../request/misplaced.ts';
 import { regionName } from '../request/region.ts';
 import type { Caller, S3Reply, S3Request } from '../request/request.ts';
-import { element, s3Document, wrap } from '../xml/write.ts';
+import { element, errorElements, s3Document, wrap } from '../xml/write.ts';
 import { type Call, viewOf } from './dispatch/authorizer.ts';
 import { iamDeclarations, stsDeclarations } from './dispatch/declarations.ts';
 import { runCall } from './dispatch/run-call.ts';
@@ -161,7 +161,7 @@ function refusal(error: unknown, namespace: string, requestId: string): S3Reply 
       : renderedQueryError(error);
   const type = status < 500 ? 'Sender' : 'Receiver';
   const inner =
-    wrap('Error', element('Type', type) + element('Code', code) + element('Message', message)) +
+    wrap('Error', element('Type', type) + errorElements(code, message)) +
     element('RequestId', requestId);
   return xmlReply(status, s3Document('ErrorResponse', inner, namespace));
 }

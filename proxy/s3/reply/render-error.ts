@@ -8,7 +8,7 @@ import {
   sourceFailureCode,
 } from '#objects';
 import { isReclaimingSpace } from '#quorum';
-import { element, label, plainDocument } from '../xml/write.ts';
+import { element, errorElements, label, plainDocument } from '../xml/write.ts';
 import { errorTable, type S3Code } from './error-table.ts';
 import { S3Failure } from './s3-failure.ts';
 
@@ -160,8 +160,7 @@ export interface S3ErrorContext {
 export function errorDocument(error: RenderedError, context: S3ErrorContext): string {
   const details = Object.entries(error.details).map(([name, value]) => label(name, value));
   const inner =
-    element('Code', error.code) +
-    label('Message', error.message) +
+    errorElements(error.code, error.message) +
     details.join('') +
     element('Resource', context.resource) +
     element('RequestId', context.requestId) +

@@ -26,6 +26,9 @@ test('an error about such a key can be parsed', async () => {
   await send(world, { method: 'PUT', path: '/files' });
   const answer = await send(world, { path: '/files/a%1Bb' });
   expect([texts(answer, 'Code'), texts(answer, 'Key')]).toEqual([['NoSuchKey'], ['a\ufffdb']]);
+  const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+  const ofIam = await send(world, { method: 'POST', path: '/', headers, body: 'Action=a%1Bb' });
+  expect(texts(ofIam, 'Message')).toEqual([expect.stringContaining('a\ufffdb')]);
 });
 
 test('a label has a replacement for each forbidden character', () => {

@@ -39,6 +39,10 @@ export function element(name: string, text: string | number | boolean): string {
     : `<${name}>${text}</${name}>`;
 }
 
+/** For every kind of error document. A message can repeat any input. */
+export const errorElements = (code: string, message: string): string =>
+  element('Code', code) + label('Message', message);
+
 /** Nothing where the value is undefined. */
 export function optionalElement(name: string, text: string | number | undefined): string {
   return text === undefined ? '' : element(name, text);

@@ -18,7 +18,7 @@ import type { S3Reply, S3Request } from '../../request/request.ts';
 import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml, type XmlNode } from '../../xml/parse.ts';
 import { isTrue, malformedXml } from '../../xml/schema.ts';
-import { element, optionalElement, s3Frame, wrap } from '../../xml/write.ts';
+import { element, errorElements, optionalElement, s3Frame, wrap } from '../../xml/write.ts';
 import { removeObject } from '../object/delete-object.ts';
 
 const keysMax = 1000;
@@ -161,7 +161,7 @@ function render(victim: Victim, outcome: Outcome, quiet: boolean): string {
     optionalElement('VersionId', victim.versionId?.slice(0, echoedLengthMax));
   if ('error' in outcome) {
     const { code, message } = outcome.error;
-    return wrap('Error', named + element('Code', code) + element('Message', message));
+    return wrap('Error', named + errorElements(code, message));
   }
   if (quiet) return '';
   const { deleteMarker, versionId } = outcome.done;

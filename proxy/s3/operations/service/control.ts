@@ -15,7 +15,7 @@ import type { S3Reply } from '../../request/request.ts';
 import type { RequestHead } from '../../request/request-head.ts';
 import { tagResourceSchema } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
-import { element, plainDocument, s3Document, wrap } from '../../xml/write.ts';
+import { element, errorElements, plainDocument, s3Document, wrap } from '../../xml/write.ts';
 
 /** Only S3 Control clients send the header, so a bucket named `v20180820` stays usable. */
 export function isControlRequest({ path, headers }: RequestHead): boolean {
@@ -37,8 +37,7 @@ export function unknownControlOperation(): S3Failure {
 
 export function controlError(error: RenderedError, requestId: string): S3Reply {
   const inner =
-    wrap('Error', element('Code', error.code) + element('Message', error.message)) +
-    element('RequestId', requestId);
+    wrap('Error', errorElements(error.code, error.message)) + element('RequestId', requestId);
   return xmlReply(error.status, plainDocument('ErrorResponse', inner), error.headers);
 }
 
