@@ -376,6 +376,20 @@ describe('a restorable deleted volume', () => {
     expect((await action(id, 'restore', null)).status).toBe(400);
   });
 
+  it('is renamed when it is restored, if another volume has its name', async () => {
+    const restoredName = async (name: string, isTaken: boolean) => {
+      const { id } = await make({ name });
+      if (isTaken) await make({ name });
+      await remove(id);
+      await action(id, 'restore', null);
+      await cloud.settled();
+      return String((await show(id)).name).replace(id.slice(0, 8), 'ID');
+    };
+    expect(await restoredName('alone', false)).toBe('alone');
+    expect(await restoredName('taken', true)).toBe('taken-ID');
+    expect(await restoredName('', true)).toBe('');
+  });
+
   it('counts against the quota again only when it is restored, if it was retired', async () => {
     const used = async () => {
       const { body } = await cloud.call('member', 'GET', '/limits', undefined, '3.70');

@@ -5,7 +5,6 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { applyInstallSetting } from '#common/system/environment';
 import { ensurePackages, packagesFor } from '#common/system/packages';
-import type { VolumeSummary } from '#core/control/calls/call-results';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
@@ -202,18 +201,11 @@ function undeleteCommand(): Command {
   return cloudCommand('undelete', 'bring back a deleted volume, with its snapshots')
     .argument('<volume>', 'id or name, as in volume list --deleted')
     .action(async (volume: string, options: OutputOptions) => {
+      const deleted = await volumeCall(options, 'volume-deleted-list', {});
       const back = await volumeCall(options, 'volume-undelete', { volume });
-      printVolume(await withFreeName(options, back), options.json);
+      const { name } = deleted.find(({ id }) => id === back.id) ?? back;
+      const note = `Another volume is named ${name} now, so this one is named ${back.name}.`;
+      if (name !== back.name) process.stderr.write(`${printableLine(note)}\n`);
+      printVolume(back, options.json);
     });
-}
-
-/** Two volumes of one name would fail every command that uses it. A refusal could cost the data. */
-async function withFreeName(options: OutputOptions, back: VolumeSummary): Promise<VolumeSummary> {
-  const all = await volumeCall(options, 'volume-list', { project: back.project_id });
-  if (!all.some(({ id, name }) => id !== back.id && name === back.name)) return back;
-  const name = `${[...back.name].slice(0, 50).join('')}-${back.id.slice(0, 8)}`;
-  const renamed = await volumeCall(options, 'volume-set', { volume: back.id, name });
-  const note = `Another volume is named ${back.name} now, so this one is named ${name}.`;
-  process.stderr.write(`${printableLine(note)}\n`);
-  return renamed;
 }
