@@ -83,6 +83,8 @@ test('a writer that appears after the request stops the revert', async () => {
 
 test('a deleted volume that was written while it was restorable is kept', async () => {
   const { id } = await newVolume();
+  for (const one of [id, (await newVolume()).id])
+    await ask(200, 'PUT', `/volumes/${one}`, { volume: { name: 'db' } });
   const unheld = { holders: [], fenced: [] };
   const holding = vi
     .spyOn(cloud.engine, 'holding')
@@ -90,7 +92,8 @@ test('a deleted volume that was written while it was restorable is kept', async 
     .mockResolvedValue({ ...unheld, generation: 2 });
   await ask(202, 'DELETE', `/volumes/${id}?retire_for=1&cascade=true`);
   holding.mockRestore();
-  expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume.status).toBe('available');
+  const kept = { status: 'available', name: `db-${id.slice(0, 8)}` };
+  expect((await ask(200, 'GET', `/volumes/${id}`)).body.volume).toMatchObject(kept);
   expect((await ask(200, 'GET', `/messages?resource_uuid=${id}`)).text).toContain(
     'after its deletion',
   );

@@ -3,13 +3,12 @@
  * at the deadline if it still holds it. Restoring takes the row from that operation.
  */
 import { isFailure } from '#common';
-import { findRows } from '#core/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import { reinstateVolumeQuota } from '../quotas.ts';
-import { findRow, setOperationColumns, touchRow } from '../rows.ts';
+import { findRow, setOperationColumns } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';
-import { keptUntilUs } from '../workflows/delete-volume.ts';
+import { keptUntilUs, renameIfTaken } from '../workflows/delete-volume.ts';
 
 const keeperOf = ({ operation_id, operation_kind }: VolumeRow): string | undefined =>
   operation_kind === 'volume.discard' ? (operation_id ?? undefined) : undefined;
@@ -35,16 +34,6 @@ export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promis
     return operationId;
   });
   await cancelDeferredDeletion(core, keeper);
-}
-
-/** Two volumes of one name would fail every command that uses it. A refusal could cost the data. */
-async function renameIfTaken(core: VolumeCore, transaction: Tx, row: VolumeRow): Promise<void> {
-  const { id, name, project_id } = row;
-  if (!name) return;
-  const named = await findRows(transaction, 'volume', { project_id, name });
-  if (named.every((one) => one.id === id || keeperOf(one) !== undefined)) return;
-  const free = `${[...name].slice(0, 50).join('')}-${id.slice(0, 8)}`;
-  await touchRow(core, transaction, 'volume', id, { name: free });
 }
 
 /** Takes the volume's row from the operation that would delete it. */

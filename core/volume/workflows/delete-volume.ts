@@ -15,11 +15,11 @@ import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
 import { keptHolderOf, reinstateVolumeQuota } from '../quotas.ts';
-import { findRow, setOperationColumns } from '../rows.ts';
+import { findRow, setOperationColumns, touchRow } from '../rows.ts';
 import { addUserMessage } from '../status/messages.ts';
 import { finishRowOperation, unlockRow } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
-import type { VolumeTables } from '../tables.ts';
+import type { VolumeRow, VolumeTables } from '../tables.ts';
 import { refuseClients, whyConnected, whyInUse } from '../writers.ts';
 import { ignoreMissingResource } from './missing.ts';
 
@@ -158,7 +158,9 @@ function discardWorkflow(core: VolumeCore): Workflow {
     ],
     ended: async (untyped, operation, { volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      const isOwn = (await findRow(transaction, 'volume', volumeId))?.operation_id === operation.id;
+      const row = await findRow(transaction, 'volume', volumeId);
+      const isOwn = row?.operation_id === operation.id;
+      if (isOwn || row?.operation_id === null) await renameIfTaken(core, transaction, row);
       if (operation.state !== 'cancelled') {
         // A retired volume that could not be deleted counts again, even beyond the quota.
         if (isOwn) await core.quotas.reinstate(transaction, volumeId, { mayExceed: true });
@@ -169,6 +171,18 @@ function discardWorkflow(core: VolumeCore): Workflow {
       await unlockRow(transaction, 'volume', volumeId, operation);
     },
   });
+}
+
+/** For a deleted volume that returns. Two of one name would fail every command that uses it. */
+export async function renameIfTaken(core: VolumeCore, transaction: Tx, row: VolumeRow) {
+  const { id, name, project_id } = row;
+  if (!name) return;
+  const named = await findRows(transaction, 'volume', { project_id, name });
+  const isDeleted = (one: VolumeRow) =>
+    one.operation_id !== null && one.operation_kind === 'volume.discard';
+  if (named.every((one) => one.id === id || isDeleted(one))) return;
+  const free = `${[...name].slice(0, 50).join('')}-${id.slice(0, 8)}`;
+  await touchRow(core, transaction, 'volume', id, { name: free });
 }
 
 /** Whether a volume is being created from it or from one of its snapshots. */
