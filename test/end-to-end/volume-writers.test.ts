@@ -239,8 +239,8 @@ test.each([
   await client.write(0, block);
   expect(await a.call('volume-attachments', { volume: volume.id })).toHaveLength(1);
   await a.call(change, { name, ...more });
-  await until(() => expect(client.write(0, block)).rejects.toThrow());
-  await expect(NbdClient.connect(uri)).rejects.toThrow();
+  await until(() => expect(client.write(0, block)).rejects.toThrow(/closed|EPIPE|ECONNRESET/));
+  await expect(NbdClient.connect(uri)).rejects.toThrow('was refused');
 });
 
 test("after the failure of the writer's member, the guards hold at the others", async () => {

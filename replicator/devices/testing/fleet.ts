@@ -339,7 +339,8 @@ export class Fleet {
     return new Proxy({} as DeviceService, {
       get: (_, method: string) => {
         if (method === 'contact') return home === from ? undefined : contact;
-        return method === 'connections' ? undefined : (...args: unknown[]) => call(method, args);
+        if (method === 'connections' || method === 'rowOwner') return undefined;
+        return (...args: unknown[]) => call(method, args);
       },
     });
   }

@@ -105,7 +105,7 @@ export class ReplicatorFixture {
   private filtered(device: number): DeviceService {
     return new Proxy({} as DeviceService, {
       get: (_, method: string) =>
-        method === 'contact' || method === 'connections'
+        method === 'contact' || method === 'connections' || method === 'rowOwner'
           ? this.remotes.get(device)?.[method]
           : async (...given: [{ readonly what?: string }, ...unknown[]]) => {
               const name = method === 'survey' ? `survey-${given[0].what}` : method;

@@ -192,7 +192,11 @@ scenario(
         await paris.ok('POST', `/volumes/${id}/action`, { revert: { snapshot_id: snapshot.id } });
         await paris.ok('DELETE', `/snapshots/${snapshot.id}`);
       },
-      () => paris.ok('POST', `/backups/${backup.id}/restore`, { restore: { volume_id: id } }),
+      async () => {
+        const [point] = (await paris.ok('GET', `/volumes/${id}/undo-points`)).undo_points;
+        await paris.ok('DELETE', `/volumes/${id}/undo-points/${point.id}`);
+        await paris.ok('POST', `/backups/${backup.id}/restore`, { restore: { volume_id: id } });
+      },
     ];
     for (const undo of undoings) {
       await paris.write(id, 0, filled(2, 8192));
