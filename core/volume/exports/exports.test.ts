@@ -1,7 +1,7 @@
 /** The exports API. */
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Failure } from '#common';
-import { startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
+import { projects, startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
 
 let cloud: VolumeCloud;
 beforeAll(async () => {
@@ -197,4 +197,18 @@ test('an export whose deletion has failed is refused with the remedy', async () 
   expect(JSON.stringify(refusal)).toContain('Delete it again');
   expect((await remove()).status).toBe(204);
   await add({ name: 'mount-web1' });
+});
+
+test("a connector does not get the secret of a server's disk", async () => {
+  const { id, path } = await newVolume();
+  const [attachmentId, serverId] = [crypto.randomUUID(), crypto.randomUUID()];
+  const { forServers } = cloud;
+  await forServers.reserve({ attachmentId, volumeId: id, projectId: projects.one, serverId });
+  await forServers.connect(attachmentId, { host: 'kvm' });
+  await forServers.complete(attachmentId);
+  const connector = { host: 'kvm' };
+  await ask(409, 'member', 'POST', `${path}/action`, { 'os-initialize_connection': { connector } });
+  await ask(409, 'member', 'PUT', `/attachments/${attachmentId}`, { attachment: { connector } });
+  const { attachment } = await ask(200, 'member', 'GET', `/attachments/${attachmentId}`);
+  expect(attachment.connection_info).toEqual({});
 });

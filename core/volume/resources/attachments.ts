@@ -1,7 +1,6 @@
 /** The attachments API, as compute services use it since 3.27. */
 
 import Type, { type Static } from 'typebox';
-import { isShownTo } from '#common/credentials';
 import { closedObject, type Route } from '#core/api';
 import { sortedRows } from '#core/state';
 import {
@@ -14,7 +13,7 @@ import {
 } from '../attachments.ts';
 import { callerOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
-import { claimSecret, findRecord, isSecretFor } from '../exports/export-records.ts';
+import { claimSecret, isSecretFor } from '../exports/export-records.ts';
 import { heldByOther } from '../exports/export-views.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
@@ -172,17 +171,17 @@ export async function connectCaller(
 ): Promise<AttachmentRow> {
   const from = { ...spec, host: spec.host ?? undefined, mountpoint: spec.mountpoint ?? undefined };
   const { token, userId } = callerOf(request);
-  const refuseOthers = async () => {
-    if (!isShownTo((await findRecord(core, row)) ?? {}, userId))
+  const refuseOthers = async (now: AttachmentRow) => {
+    if (now.connected === 1 && !(await isSecretFor(core, now, userId)))
       throw volumeFailure('refused-conflict', {
         why: `Invalid attachment: ${row.id}. ${heldByOther}`,
       });
   };
-  await refuseOthers();
+  await refuseOthers(row);
   const record = await core.users.newRecord(token);
   const connected = await connect(core, row, from, JSON.stringify(record));
   // Another user may have connected at the same time.
-  await refuseOthers();
+  await refuseOthers(connected);
   await claimSecret(core, row, { record, isNew: false });
   return connected;
 }
