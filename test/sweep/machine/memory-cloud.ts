@@ -45,7 +45,12 @@ export const authenticator: Authenticator = {
 
 /** Identity is not swept: every project and user exists, and has its name as its ID. */
 const named = async (_type: string, name: string) => ({ id: name, name });
-const directory = { find: named, get: named, ensureProject: (name: string) => named('', name) };
+const directory = {
+  find: named,
+  get: named,
+  ensureProject: (name: string) => named('', name),
+  projectIdsOf: async () => [],
+};
 
 export class MemoryCloud implements Cloud {
   readonly contents = contents;
