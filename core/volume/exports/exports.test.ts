@@ -204,7 +204,7 @@ test("a connector does not get the secret of a server's disk", async () => {
   const [attachmentId, serverId] = [crypto.randomUUID(), crypto.randomUUID()];
   const { forServers } = cloud;
   await forServers.reserve({ attachmentId, volumeId: id, projectId: projects.one, serverId });
-  await forServers.connect(attachmentId, { host: 'kvm' });
+  await forServers.connect(attachmentId, { host: 'kvm', mountpoint: '/dev/vdb' });
   await forServers.complete(attachmentId);
   const connector = { host: 'kvm' };
   await ask(409, 'member', 'POST', `${path}/action`, { 'os-initialize_connection': { connector } });

@@ -49,7 +49,7 @@ export class ReplicatorFixture {
   /** The devices of removed members. */
   readonly removed: number[] = [];
   /** Makes devices look remote. */
-  readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections'>>();
+  readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections' | 'rowOwner'>>();
   readonly warnings: string[] = [];
   loss = 0;
   /** Whether another machine coordinates. */
