@@ -234,9 +234,13 @@ export class IscsiTargets {
     const { iqn } = target.name;
     // The file sends no DISC, so only the initiator's logout ends its hold.
     const hasLeft = fence.loggedOut.delete(iqn) && fence.written.has(iqn);
-    await target.file.close();
-    if (hasLeft) await this.giveBack(target);
-    fence.written.delete(iqn);
+    // Closing first would look like a crash, and a waiting writer would then fence the export.
+    try {
+      if (hasLeft) await this.giveBack(target);
+    } finally {
+      await target.file.close();
+      fence.written.delete(iqn);
+    }
   }
 
   /** Unless the initiator has taken the volume, or has continued at another member. */
