@@ -1,6 +1,8 @@
 /** `pileus volume` on a machine that has only a member's `openrc`. The tests run in order. */
 // @covers cli/commands/volume common/volume-client
 // @needs root images mounts
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -9,8 +11,14 @@ import { launcher, run, runOk, TestCloud } from '../support/cloud.ts';
 
 let cloud: TestCloud;
 const at = (name: string) => join(cloud.data, '..', name);
-const attempt = (...args: string[]) =>
-  run('sh', ['-c', '. ../openrc; exec "$0" volume "$@"', launcher, ...args], { cwd: at('host') });
+/** Another test's new namespace would copy the machine's mounts, and keep them in use. */
+const namespace = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat']);
+
+function attempt(...args: string[]) {
+  const entry = ['--mount', `--target=${namespace.pid}`, `--wdns=${at('host')}`];
+  const script = '. ../openrc; exec "$0" volume "$@"';
+  return run('nsenter', [...entry, 'sh', '-c', script, launcher, ...args]);
+}
 
 async function volume(...args: string[]) {
   const { code, stdout, stderr } = await attempt(...args);
@@ -27,12 +35,16 @@ async function refusal(...args: string[]): Promise<string> {
 const io = (uri: string, command: string) => runOk('qemu-io', ['-f', 'raw', '-c', command, uri]);
 
 beforeAll(async () => {
+  await once(namespace.stdout, 'readable');
   const settings = '{ cloud: { partPower: 4 }, proxy: { httpWorkers: 0, httpWorkersMin: 0 } }';
   cloud = await TestCloud.start('remote-volumes', settings, ['--only', 'storage']);
   await cloud.pileus(['user', 'create', 'kvm', '--project', 'shop', '--openrc', at('openrc')]);
   fs.mkdirSync(at('host'));
 });
-afterAll(() => cloud.remove());
+afterAll(async () => {
+  namespace.stdin.end();
+  await cloud.remove();
+});
 
 test('a disk file becomes a volume, whose exported clones have its content', async () => {
   const disk = at('host/disk.qcow2');
