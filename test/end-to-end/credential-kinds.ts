@@ -88,9 +88,8 @@ export class CredentialMaker {
       return link(made.link.id, `${url}?${made.link.query}`);
     },
     export: async (login) => {
-      const path = `/volume/v3/volumes/${await this.volume(login)}/exports`;
-      const { id, connection } = (await this.must(login, 'POST', path, { export: {} })).export;
-      const read = () => withNbd(connection.uri, (disk) => disk.read(0, 512));
+      const { id, uri } = await this.export(login, {});
+      const read = () => withNbd(uri, (disk) => disk.read(0, 512));
       const refused = (error: unknown) => (isFailure(error, 'bug') ? Promise.reject(error) : false);
       return { id, works: () => read().then(() => true, refused) };
     },
@@ -151,6 +150,14 @@ export class CredentialMaker {
     const show = () => this.must(login, 'GET', `${path}/${id}`);
     await until(show, ({ volume }) => volume.status === 'available');
     return id;
+  }
+
+  /** An export of a new volume. */
+  async export(login: Login, spec: { name?: string; protocol?: 'iscsi' }) {
+    const volume = await this.volume(login);
+    const path = `/volume/v3/volumes/${volume}/exports`;
+    const { id, connection } = (await this.must(login, 'POST', path, { export: spec })).export;
+    return { volume, id: id as string, uri: connection.uri as string };
   }
 
   private name(): string {

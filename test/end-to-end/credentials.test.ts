@@ -1,6 +1,6 @@
 /** Random chains of all kinds of credential, compared with a model. The tests run in order. */
 // @covers core/identity core/volume proxy/swift/access proxy/admin server/control-plane
-// @slow
+// @needs root iscsi qemu-block-extra
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
@@ -8,9 +8,16 @@ import { type CredentialKind, credentialKinds } from '#common/credentials';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { NbdClient } from '../../cli/storm/nbd-client.ts';
+import { canRead } from '../conformance/hypervisors/initiator.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
-import { CredentialMaker, type Made, password, signedLink } from './credential-kinds.ts';
+import {
+  CredentialMaker,
+  type Login,
+  type Made,
+  password,
+  signedLink,
+} from './credential-kinds.ts';
 
 interface User {
   readonly userId: string;
@@ -145,14 +152,19 @@ test('no key outlives a user whom the account ACL let read or set it', async () 
 const shouldWork = ({ isStopped, user, parent }: Modelled): boolean =>
   isStopped !== true && (user?.state ?? 'enabled') === 'enabled' && (!parent || shouldWork(parent));
 
-async function create(kind: CredentialKind): Promise<string> {
+async function iscsiExport(login: Login): Promise<Made> {
+  const { id, uri } = await maker.export(login, { protocol: 'iscsi' });
+  return { id, works: () => canRead(uri) };
+}
+
+async function create(kind: CredentialKind, make = maker.kinds[kind]): Promise<string> {
   if (usersIn('enabled').length < 2) users.push(await newUser(`user-${users.length}`));
   const user = pick(usersIn('enabled')) as User;
   // Only a user's own login creates these.
   const isDirect = ['iam-key', 'trust', 'application-credential'].includes(kind);
   const logins = all.filter((one) => one.identity && one.user === user && shouldWork(one));
   const parent = isDirect ? undefined : pick([undefined, ...logins, ...logins]);
-  const made = await maker.kinds[kind](await maker.logIn(user, parent?.identity));
+  const made = await make(await maker.logIn(user, parent?.identity));
   all.push({ ...made, kind, user: kind === 'iam-key' ? undefined : user, parent });
   return `create ${kind}`;
 }
@@ -234,6 +246,7 @@ async function compare(after: string): Promise<void> {
 
 const createAll = async () => {
   for (const kind of ['application-credential', ...credentialKinds] as const) await create(kind);
+  await create('export', iscsiExport);
 };
 
 test('a credential works exactly while its whole chain does, also after a restart', async () => {

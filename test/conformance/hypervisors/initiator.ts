@@ -29,6 +29,13 @@ export function io(uri: string, ...commands: readonly string[]): Promise<string>
   return runOk('qemu-io', ['-f', 'raw', '-t', 'none', ...options, uri]);
 }
 
+/** Whether a new session reads a block. Any failure but a refused login is thrown. */
+export function canRead(uri: string): Promise<boolean> {
+  const refused = (error: Error) =>
+    !error.message.includes('Failed to connect to LUN') && Promise.reject(error);
+  return io(uri, 'read 0 4k').then(() => true, refused);
+}
+
 /** A session that stays open between its commands. */
 export function openSession(uri: string) {
   const child = spawn('qemu-io', ['-f', 'raw', '-t', 'none', uri]);

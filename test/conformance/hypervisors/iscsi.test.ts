@@ -12,7 +12,7 @@ import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { CredentialMaker, password } from '../../end-to-end/credential-kinds.ts';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
-import { exportTarget, io, removeTargets } from './initiator.ts';
+import { canRead, exportTarget, io, removeTargets } from './initiator.ts';
 
 let cloud: TestCloud;
 let uri: string;
@@ -176,16 +176,13 @@ test('a target stops while its holder is disabled, and returns with it', async (
   const { id: userId, project_id: projectId } = JSON.parse(await cloud.pileus(create));
   const maker = new CredentialMaker(cloud.info, { userId, projectId });
   const ann = await maker.logIn({ userId, projectId });
-  const volume = await maker.volume(ann);
-  const spec = { export: { name: 'esx', protocol: 'iscsi' } };
-  const made = await maker.must(ann, 'POST', `/volume/v3/volumes/${volume}/exports`, spec);
-  const read = ['5', 'qemu-io', '-f', 'raw', '-c', 'read 0 4k', made.export.connection.uri];
-  const reads = async () => (await run('timeout', read)).stdout.includes('read 4096');
-  expect(await reads()).toBe(true);
+  const { volume, uri: target } = await maker.export(ann, { name: 'esx', protocol: 'iscsi' });
+  expect(await canRead(target)).toBe(true);
   await cloud.pileus(['user', 'disable', 'ann']);
-  await until(reads, (isRead) => !isRead, slowly);
+  await until(async () => !(await logsIn(target)), slowly);
+  expect(await canRead(target)).toBe(false);
   await cloud.pileus(['user', 'enable', 'ann']);
-  await until(reads, (isRead) => isRead, slowly);
+  expect(await canRead(target)).toBe(true);
   await cloud.pileus(['volume', 'detach', volume, 'esx']);
 });
 
