@@ -275,8 +275,11 @@ export function withSigners(
     const key = set.get(name);
     if (key !== undefined || removed.has(name)) delete next[signerField(name)];
     if (key === undefined || setter === undefined) continue;
-    // Setting the same key again takes it from none of its readers.
-    const readers = storedSignerOf({ metadata: { [name]: key }, system }, name)?.readers;
+    // Setting the same key again, under either name, takes it from none of its readers.
+    const known = signingKeyNames.flatMap(
+      (one) => storedSignerOf({ metadata: { [one]: key }, system }, one)?.readers ?? [],
+    );
+    const readers = known.length > 0 ? [...new Set(known)] : undefined;
     next[signerField(name)] = JSON.stringify({ ...setter, readers, digest: hash('sha256', key) });
   }
   return next;
