@@ -50,7 +50,7 @@ async function start(durability: Durability = 'replicated') {
   join(other, holder);
   await world.clock.advance(10);
   await guest.device.write(0, block, 0, block.length);
-  return { world, other, id, link, guest, connect, cuts, read };
+  return { world, holder, other, id, link, guest, connect, cuts, read };
 }
 
 describe('a volume that a guest uses at another gateway', () => {
@@ -114,6 +114,25 @@ describe('a volume that a guest uses at another gateway', () => {
 });
 
 describe('a volume whose holder is unreachable', () => {
+  it('is neither taken nor released from a host that is connected there', async () => {
+    const { world, holder, other, id: volume, link } = await start();
+    await other.detach(volume, 'root');
+    for (const id of ['live', 'second']) await other.attach({ volume, id });
+    await world.ended(other.take({ volume, attachment: 'live' }));
+    const { exportName } = await holder.credentials(volume, 'live');
+    const options = { client: { local: false, tls: false }, contexts: [], cut() {} };
+    await world.ended(volumeExports(holder).attach(exportName, options));
+    const duringOutage = <T>(act: () => Promise<T>) => {
+      link.isUp = false;
+      world.clock.after(500, () => Object.assign(link, { isUp: true }));
+      return world.ended(act());
+    };
+    await expect(
+      duringOutage(() => other.take({ volume, attachment: 'second', force: 'idle' })),
+    ).rejects.toThrow(withCode('volume-held'));
+    expect(await duringOutage(() => other.releaseWriters(volume))).toEqual([]);
+  });
+
   it('is taken from a guest only when that attachment is revoked', async () => {
     const { world, other, id, link, guest, read, cuts } = await start();
     await guest.device.flush();

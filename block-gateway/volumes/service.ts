@@ -193,8 +193,8 @@ export interface TakeRequest {
   readonly host?: string | undefined;
   /** Displaces another holder: any, or only one without a connection. Never a server. */
   readonly force?: boolean | 'idle' | undefined;
-  /** Joins the present holder, for a live migration. */
-  readonly beside?: boolean | undefined;
+  /** The attachment of a live migration's source, which must be a holder and stays one. */
+  readonly beside?: string | undefined;
 }
 
 export interface VolumeHolding extends Holding {

@@ -102,8 +102,8 @@ export interface Take {
   readonly host?: string;
   /** Whether it displaces another holder. `idle`: only one without a connection. */
   readonly force?: boolean | 'idle';
-  /** Joins the holder as a second writer. */
-  readonly beside?: boolean;
+  /** Joins the holder with this export as a second writer. */
+  readonly beside?: string;
 }
 
 type Kind = keyof typeof schemas;

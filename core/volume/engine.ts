@@ -164,7 +164,7 @@ export interface EngineTake {
   readonly attachment: string;
   readonly host?: string | undefined;
   readonly force?: boolean | 'idle' | undefined;
-  readonly beside?: boolean | undefined;
+  readonly beside?: string | undefined;
 }
 
 export type EngineIoPoint = { readonly endS: number } & Record<

@@ -8,6 +8,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
+import { markIn } from '../../cli/commands/volume/libvirt/host-mark.ts';
 import { Libvirtd } from '../conformance/hypervisors/libvirtd.ts';
 import { launcher } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
@@ -156,6 +157,7 @@ test("a guest's disk files move to volumes", async () => {
   fs.rmSync(rootDisk);
   await expect(a.sh('pileus volume delete data')).rejects.toThrow(/data|in-use|attach|export/);
   await a.start();
+  expect(markIn(await a.libvirt.virsh('dumpxml', 'db'))).toMatch(/^libvirt-m2-/);
   await expectHolders(a);
 });
 
@@ -193,6 +195,7 @@ test('a volume is plugged into the running guest, and unplugged', async () => {
 
 test('it migrates there and back, and cannot be started twice', async () => {
   await a.migrateTo(b);
+  expect(markIn(await b.libvirt.virsh('dumpxml', 'db'))).toMatch(/^libvirt-m3-/);
   await expectHolders(b);
   await expect(a.libvirt.virsh('start', 'db')).rejects.toThrow(
     /m3 .*pileus volume take \S+ --force/,
@@ -230,6 +233,10 @@ test('it is taken from a host that is cut off, which writes no more when it retu
     patiently,
   );
   for (const ledger of ledgers) expect(a.commits(ledger).at(-1)).toBe(acknowledged.get(ledger));
+  await b.libvirt.virsh('destroy', 'db');
+  b.noteCommits();
+  await expect(a.migrateTo(b)).rejects.toThrow('is not held by libvirt-m2');
+  await b.start();
   await a.libvirt.virsh('destroy', 'db');
   await expectHolders(b);
   await b.awaitCommits();

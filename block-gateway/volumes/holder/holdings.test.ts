@@ -194,14 +194,25 @@ test('a writer raises the generation, unless it only resumes after an outage', a
 test('a migration has two writers and no third, and a late release ends no later hold', async () => {
   const { take, write, holders, volumes, volume } = await hosts();
   const first = await take('a');
-  await take('b', { beside: true });
-  await expect(take('c', { beside: true })).rejects.toThrow(withCode('volume-held'));
+  await take('b', { beside: 'a' });
+  await expect(take('c', { beside: 'a' })).rejects.toThrow(withCode('volume-held'));
   expect([await write('a'), await write('b')]).toEqual(['applied', 'applied']);
   await volumes().giveBack(volume, 'a', first);
-  await take('a', { beside: true });
+  await take('a', { beside: 'b' });
   await volumes().giveBack(volume, 'a', first);
   await volumes().detach(volume, 'b');
   expect(await holders()).toEqual(['a']);
+});
+
+test('a former holder is no source of a migration, even once its successor has stopped', async () => {
+  const { take, holders, volumes, volume } = await hosts();
+  const refusal = withCode('volume-held', 'is not held by a');
+  await take('a');
+  await take('b', { force: true });
+  await expect(take('c', { beside: 'a' })).rejects.toThrow(refusal);
+  await volumes().giveBack(volume, 'b');
+  await expect(take('c', { beside: 'a' })).rejects.toThrow(refusal);
+  expect(await holders()).toEqual([]);
 });
 
 test('a guest displaces an export, and nothing displaces a guest', async () => {

@@ -3,8 +3,9 @@ import { Failure } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { noHolder, type VolumeHead } from '../../engine/head/head.ts';
 import { type Attachments, missingAttachment } from '../attachments.ts';
-import { volumeIdOf } from '../contents/content-row.ts';
+import { findCurrentHead, volumeIdOf } from '../contents/content-row.ts';
 import type { TakeRequest, VolumeHolding, VolumeWriter } from '../service.ts';
+import type { HolderCalls } from './holder-calls.ts';
 import { admitted, displaced, type Holder, type Holding, rivalsOf, without } from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
 import type { Router } from './router.ts';
@@ -26,25 +27,27 @@ export class Holdings {
   /** The compare-and-set decides. Until the secret is issued, nobody can write. */
   async take(request: TakeRequest): Promise<number> {
     const { tables, clock } = this.context;
-    const { volume, attachment, host = attachment } = request;
+    const { volume, attachment, host = attachment, beside } = request;
     const isShared = (await this.attachments.get(volume, attachment)).multiattach === true;
     const sinceUs = Math.floor(clock.nowUs());
     const entrant = { attachment, kind: 'taken', host, sinceUs, isShared, gateway: '' } as const;
-    const { seen, others } = await this.observe(volume);
+    const { seen, others } = await this.observe(volume, { decides: request.force !== true });
     // A guest that has only read so far holds nothing yet.
     const clients = others.filter((one) => ![attachment, ...seen.fenced].includes(one.attachment));
-    const readers = request.beside === true || isShared ? [] : clients;
+    const readers = beside !== undefined || isShared ? [] : clients;
     const [client] = readers;
     if (client !== undefined && !request.force)
       throw heldBy(volume, { ...client, host: client.address, kind: 'export' });
     let losers: readonly Holder[] = [];
     const { generation } = await changeHolding(tables, volume, (present) => {
+      if (beside !== undefined && !present.holders.some((one) => one.attachment === beside))
+        throw notHeldBy(volume, beside);
       const rivals = rivalsOf(present, entrant);
-      losers = request.beside === true ? [] : rivals;
+      losers = beside === undefined ? rivals : [];
       const blocker =
-        request.beside === true
-          ? (rivals.find(({ kind }) => kind === 'server') ?? rivals[1])
-          : rivals.find((one) => !mayDisplace(one, request.force, seen));
+        beside === undefined
+          ? rivals.find((one) => !mayDisplace(one, request.force, seen))
+          : rivals.find((one) => one.kind === 'server' || one.attachment !== beside);
       if (blocker !== undefined) throw heldBy(volume, blocker);
       const next = admitted(present, entrant, losers);
       const fenced = new Set([...next.fenced, ...readers.map((one) => one.attachment)]);
@@ -69,7 +72,7 @@ export class Holdings {
 
   /** Returns the holders that it has released. */
   async releaseUnconnected(volume: string): Promise<VolumeWriter[]> {
-    const { seen, connections } = await this.observe(volume);
+    const { seen, connections } = await this.observe(volume, { decides: true });
     const isSilent = (attachment: string) => !isConnected(connections, attachment);
     const released = await this.release(volume, (one) => isIdle(one, seen), isSilent);
     return released.map((one) => writerOf({ ...one, isConnected: false }));
@@ -116,12 +119,17 @@ export class Holdings {
     }
   }
 
-  /** Each gateway first stores the ends of its clients. */
-  private async observe(volume: string) {
-    const answers = await this.router().atEveryGateway(
-      (gateway) => gateway.activity([volume], undefined),
-      gatewayLimitMs,
-    );
+  /**
+   * Each gateway first stores the ends of its clients. Silence proves no absence, so a caller that
+   * `decides` by one waits until the gateway that has the volume open answers or is replaced.
+   */
+  private async observe(volume: string, { decides = false } = {}) {
+    const ask = (gateway: HolderCalls) => gateway.activity([volume], undefined);
+    const answers = [...(await this.router().atEveryGateway(ask, gatewayLimitMs))];
+    if (decides && answers.includes(undefined)) {
+      const head = await findCurrentHead(this.context.tables, volume);
+      if (head !== undefined) answers.push(await this.router().atHolder(head, ask));
+    }
     const connections = answers
       .flatMap((answer) => answer?.traffic ?? [])
       .flatMap((traffic) => traffic.connections);
@@ -186,6 +194,11 @@ function mayDisplace(holder: Holder, force: TakeRequest['force'], seen: VolumeHo
 function writerOf(holder: VolumeHolding['holders'][number]): VolumeWriter {
   const { attachment, host: address, isConnected, hasHungUp } = holder;
   return { attachment, address, isConnected, hasHungUp };
+}
+
+function notHeldBy(volumeId: string, attachment: string): Failure {
+  const message = `Volume ${volumeId} is not held by ${attachment}, so a guest there has an outdated view of it. Stop that guest instead of migrating it`;
+  return new Failure('conflict', 'volume-held', message);
 }
 
 function heldBy(

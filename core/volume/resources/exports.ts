@@ -42,7 +42,7 @@ const takeBody = closedObject({
   take: closedObject({
     host: Type.Optional(Type.String({ maxLength: 255 })),
     force: Type.Optional(Type.Union([Type.Boolean(), Type.Literal('idle')])),
-    beside: Type.Optional(Type.Boolean()),
+    beside: Type.Optional(Type.String({ maxLength: 64 })),
   }),
 });
 

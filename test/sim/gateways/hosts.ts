@@ -85,7 +85,7 @@ export class Hosts {
 
   private async migrate(source: Guest, host: Host): Promise<void> {
     const target = await this.connect(host, (volumes, request) =>
-      volumes.take({ ...request, beside: true }),
+      volumes.take({ ...request, beside: source.host }),
     );
     await target.disk.ready;
     this.errors += source.disk.errors;

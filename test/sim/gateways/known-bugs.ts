@@ -89,7 +89,7 @@ const planted: readonly Bug[] = [
   {
     name: 'a take keeps the former holder',
     file: 'block-gateway/volumes/holder/holdings.ts',
-    from: 'losers = request.beside === true ? [] : rivals;',
+    from: 'losers = beside === undefined ? rivals : [];',
     to: 'losers = [];',
   },
   {

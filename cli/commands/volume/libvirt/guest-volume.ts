@@ -19,6 +19,11 @@ export const exportPrefix = 'libvirt-';
 /** libvirt gives it to the user that QEMU runs as. */
 const qemuFolder = '/var/lib/libvirt/qemu';
 
+export interface Migration {
+  /** The export of the host that the guest comes from, if its XML names one. */
+  readonly source: string | undefined;
+}
+
 export class GuestVolume {
   readonly id: string;
   private readonly link: LinkDaemon;
@@ -49,12 +54,13 @@ export class GuestVolume {
   }
 
   /** After a failure, call `stop` if `guest` is the caller's. */
-  async start(host: Host, guest: string, { isMigration = false } = {}): Promise<void> {
+  async start(host: Host, guest: string, migration?: Migration): Promise<void> {
     this.claim(guest);
     await this.link.stop({ force: true });
     await this.link.remove();
-    const holdsWrites = isMigration && (await this.makeRoom(host));
-    const address = await this.take(host, holdsWrites ? { beside: true } : { force: 'idle' });
+    const beside = migration && (await this.makeRoom(host, migration));
+    const holdsWrites = beside !== undefined;
+    const address = await this.take(host, holdsWrites ? { beside } : { force: 'idle' });
     this.link.write('source', { ...address, readOnly: false, isSizeExact: true, holdsWrites });
     await this.link.start();
     const { uid, gid } = fs.statSync(qemuFolder);
@@ -106,15 +112,17 @@ export class GuestVolume {
 
   /**
    * A volume has at most two writers, and the source of an earlier migration may have failed to
-   * give it back. Returns whether another host has the volume.
+   * give it back. Returns the export to accompany, if there is one.
    */
-  private async makeRoom({ cloud: { api }, exportName }: Host): Promise<boolean> {
+  private async makeRoom({ cloud: { api }, exportName }: Host, migration: Migration) {
     const others = (await api.holdersOf(this.id)).filter((one) => one.attachment !== exportName);
-    if (others.some(({ connected }) => connected))
+    const source =
+      migration.source ?? (others.find(({ connected }) => connected) ?? others[0])?.attachment;
+    if (others.some(({ attachment, connected }) => connected && attachment === source))
       for (const { attachment, generation, connected } of others)
         if (!connected && attachment.startsWith(exportPrefix))
           await api.release(this.id, attachment, generation);
-    return others.length > 0;
+    return source;
   }
 
   private get guestFile(): string {

@@ -36,7 +36,7 @@ case $2:$xml in
   release:*) grep -qsxF -e "$1" ${linksRoot}/*/guest || exit 0 ;;
   *) exit 0 ;;
 esac
-printf '%s\\n' "$xml" | /usr/bin/env ${shellWord(launcherPath)} volume hook run -- "$1" "$2" >&2
+printf '%s\\n' "$xml" | /usr/bin/env ${shellWord(launcherPath)} volume hook run -- "$1" "$2"
 `;
 
 /** The host finds and takes volumes. It cannot create or delete any. */

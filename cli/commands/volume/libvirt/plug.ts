@@ -4,6 +4,7 @@ import { print } from '../../options.ts';
 import { diskElement, disksIn, type GuestDisk } from './domain-xml.ts';
 import { exportPrefix, GuestVolume } from './guest-volume.ts';
 import { openHost } from './host-login.ts';
+import { markArguments } from './host-mark.ts';
 import { virsh, virshWithXml } from './virsh.ts';
 
 const refusal = (message: string) => new Failure('conflict', 'bad-arguments', message);
@@ -60,7 +61,10 @@ export async function plugVolume(
     );
   else
     try {
-      if (guest.isRunning) await volume.start(host, guest.name);
+      if (guest.isRunning) {
+        await virsh(...markArguments(domain, host.exportName));
+        await volume.start(host, guest.name);
+      }
       await virshWithXml(
         ['attach-device', '--domain', domain, ...guest.scopes.map(({ flag }) => flag)],
         xml,

@@ -1,7 +1,8 @@
 /**
- * What libvirt's events do to a guest's volumes. It must not call libvirt, nor print anything.
- *   - `migrate`: notes that the next `prepare` is that of an incoming migration.
- *   - `prepare`: takes them, and starts their links. A migration takes them beside their holder.
+ * What libvirt's events do to a guest's volumes. It must not call libvirt, and prints only XML.
+ *   - `migrate`: notes that the next `prepare` is that of an incoming migration, and its source.
+ *     It prints the guest's XML with this host's mark.
+ *   - `prepare`: takes them, and starts their links. A migration takes them beside its source.
  *   - `started`: lets an incoming guest write to the volumes that it shares, and ends any other.
  *     libvirt also sends `migrate` when it only copies a definition.
  *   - `release`: stops the links, and gives the volumes back. It follows a failed start too.
@@ -12,7 +13,8 @@ import { join } from 'node:path';
 import { Failure, ifThere, isFailure, retry, systemClock } from '#common';
 import { disksIn, linksRoot } from './domain-xml.ts';
 import { GuestVolume, withRemedy } from './guest-volume.ts';
-import { type Host, openHost } from './host-login.ts';
+import { type Host, openHost, requireHostLogin } from './host-login.ts';
+import { markAfterHook, markIn, withMark } from './host-mark.ts';
 
 /** libvirt sends `migrate` and `prepare` within one call. */
 const migrationSecondsMax = 30;
@@ -23,16 +25,25 @@ const markerOf = (guest: string) => join(linksRoot, `${guest}.migration`);
 
 export async function runHook(guest: string, event: string, xml: string): Promise<void> {
   const volumes = disksIn(xml).flatMap(({ plugged }) => (plugged ? new GuestVolume(plugged) : []));
-  if (event === 'migrate') {
-    fs.mkdirSync(linksRoot, { recursive: true });
-    fs.writeFileSync(markerOf(guest), String(uptime()));
-  } else if (event === 'prepare') await prepare(guest, volumes);
-  else if (event === 'started') confirmMigration(guest, volumes);
-  else if (event === 'release') await release(guest);
+  if (event === 'migrate') announce(guest, xml);
+  else if (event === 'prepare') await prepare(guest, volumes);
+  else if (event === 'started') {
+    confirmMigration(guest, volumes);
+    const { exportName } = requireHostLogin();
+    if (markIn(xml) !== exportName) await markAfterHook(guest, exportName);
+  } else if (event === 'release') await release(guest);
+}
+
+function announce(guest: string, xml: string): void {
+  const source = markIn(xml);
+  fs.mkdirSync(linksRoot, { recursive: true });
+  fs.writeFileSync(markerOf(guest), [uptime(), ...(source ? [source] : [])].join(' '));
+  if (source !== undefined) process.stdout.write(withMark(xml, requireHostLogin().exportName));
 }
 
 async function prepare(guest: string, volumes: readonly GuestVolume[]): Promise<void> {
-  const announced = ifThere(() => fs.readFileSync(markerOf(guest), 'utf8'));
+  const [announced, source] =
+    ifThere(() => fs.readFileSync(markerOf(guest), 'utf8'))?.split(' ') ?? [];
   fs.rmSync(markerOf(guest), { force: true });
   const isMigration = uptime() - Number(announced) < migrationSecondsMax;
   const isRetryable = (error: unknown) =>
@@ -41,9 +52,10 @@ async function prepare(guest: string, volumes: readonly GuestVolume[]): Promise<
   if (!isMigration) for (const volume of volumes) await refuseRunningElsewhere(host, volume);
   for (const volume of volumes)
     await retry({ ...patience, isRetryable }, () =>
-      volume.start(host, guest, { isMigration }),
+      volume.start(host, guest, isMigration ? { source } : undefined),
     ).catch((error: unknown) => {
-      throw withRemedy(error, volume.id);
+      // A forced take would give the volume to a guest that has missed its successor's writes.
+      throw isMigration ? error : withRemedy(error, volume.id);
     });
 }
 
