@@ -38,9 +38,6 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'block-gateway/iscsi/iscsi.ts': [storesNothing],
   'proxy/sites/site-origins.ts': [storesNothing],
   'core/volume/kept-data.ts': ['keptData'],
-  'core/volume/exports/export-creators.ts': [
-    { exempt: 'It deletes an export as the API does, and that operation is swept.' },
-  ],
   'core/volume/mirrors/mirror-jobs.ts': [ofRegions],
   'core/volume/schedules/scheduler.ts': ['snapshotSchedules'],
   'proxy/access/names/bind-stored.ts': [
