@@ -17,10 +17,12 @@ const unannouncedFormatMax = 6;
 export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name> } = {
   'bucket-create': { blocks: 'pileus apply', policy: 'pileus apply' },
   'bucket-public': { keepLinks: '--keep-links' },
+  'bucket-public-show': { endpoint: 'the addresses of a website' },
   'bucket-set': { keepLinks: '--keep-links' },
   'bucket-website': { keepLinks: 'keep_links' },
   'user-iam-create': { project: '--project' },
   'volume-clone': { project: '--project' },
+  'volume-export': { take: 'pileus volume mount' },
   'volume-snapshot': { others: 'snapshots of several volumes' },
   'volume-delete': { now: 'volume delete --now; it deletes every volume at once' },
 };

@@ -8,5 +8,5 @@ import { launcher, run } from '../../support/cloud.ts';
 test('the simulation finds no violation', async () => {
   // An import here would resolve the release's `#` paths in the working tree.
   const { code, stdout } = await run(launcher, ['sim', '--only', 'mixed-owners', '--seeds', '2']);
-  expect([code, stdout]).toEqual([0, expect.stringContaining('2 seeds finished')]);
+  expect([code, stdout]).toEqual([0, expect.stringContaining('seed 2: mixed-owners')]);
 });

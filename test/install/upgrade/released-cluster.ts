@@ -19,7 +19,13 @@ import {
   type SwiftSession,
   scratchFolder,
 } from '../../support/cloud.ts';
-import { type Release, type ReleasedProgram, releasedProgram, runsRelease } from './released.ts';
+import {
+  dataFormats,
+  type Release,
+  type ReleasedProgram,
+  releasedProgram,
+  runsRelease,
+} from './released.ts';
 
 export const patience = { timeoutMs: 800_000 };
 export const smallCloud = `
@@ -43,7 +49,8 @@ export class ReleasedCluster {
     const file = join(cluster.scratch, 'settings.yaml');
     fs.writeFileSync(file, smallCloud);
     const size = ['--zones', '3', '--nodes', '1', '--part-power', '6', '--settings', file];
-    await cluster.program.json(['cluster', 'up', cluster.folder, ...size], patience);
+    const command = dataFormats[release] < 7 ? 'cluster' : 'testbed';
+    await cluster.program.json([command, 'up', cluster.folder, ...size], patience);
     return cluster;
   }
 
