@@ -221,7 +221,7 @@ export class NbdFile {
     return new Failure(
       'unreachable',
       'nbd-file-failed',
-      `The volume could not be opened: ${cause || 'timed out'}. Check the export, pileus status, and that /dev/fuse exists`,
+      `The volume could not be opened: ${cause || 'timed out'}. Check the export and its holder with pileus access list, the cloud with pileus status, and that /dev/fuse exists`,
     );
   }
 }
