@@ -2,6 +2,7 @@
 
 import * as fs from 'node:fs';
 import { systemClock } from '../clock.ts';
+import { findIsalCrc32c } from '../crc/isal-crc.ts';
 import { Failure } from '../failure.ts';
 import { withBackports } from './backports.ts';
 import {
@@ -94,13 +95,19 @@ export async function installPackages(
   }
 }
 
-/** Also installs ISA-L for erasure coding. Its failure only goes to `onOptionalFailure`. */
+/** Also installs ISA-L. Its failure only goes to `onOptionalFailure`. */
 export async function installServerPackages(
   onOptionalFailure: (error: unknown) => void,
   signal?: AbortSignal,
 ): Promise<void> {
   await installPackages(packagesFor.servers, signal);
-  await installPackages(packagesFor.erasure, signal).catch(onOptionalFailure);
+  await installIsal(signal).catch(onOptionalFailure);
+}
+
+/** ISA-L speeds up checksums and erasure codes. Does nothing if it loads, or may not be installed. */
+export async function installIsal(signal?: AbortSignal): Promise<void> {
+  if (mayInstall() && findIsalCrc32c() === undefined)
+    await installPackages(packagesFor.erasure, signal);
 }
 
 /** Installs the programs of a feature that needs root, on its first use. */

@@ -3,7 +3,7 @@
  * the same field and is given our coefficients, so its fragments are those of `kernel.ts`.
  */
 import { assert } from '#common';
-import { findKoffi } from '#common/system/koffi';
+import { findIsalFunction } from '#common/system/isal';
 import { multiply } from './field.ts';
 import type { BufferList, SumFragments } from './kernel.ts';
 import { parityRows } from './matrix.ts';
@@ -13,9 +13,8 @@ const tableBytes = 32;
 const zeroes = Buffer.alloc(4096);
 
 /** Undefined if the library is not installed, or fails its self-test. */
-export function findIsalKernel(file = 'libisal.so.2'): SumFragments | undefined {
-  const library = unlessAbsent(() => findKoffi()?.load(file));
-  const find = (declaration: string) => unlessAbsent(() => library?.func(declaration));
+export function findIsalKernel(file?: string): SumFragments | undefined {
+  const find = (declaration: string) => findIsalFunction(declaration, file);
   const expand = find(
     'void ec_init_tables(int k, int rows, const uint8_t *factors, uint8_t *tables)',
   );
@@ -77,14 +76,4 @@ function passesSelfTest(sum: SumFragments): boolean {
   return factors.every((row, index) =>
     outputs[index]?.every((byte, at) => byte === expected(row, at)),
   );
-}
-
-/** koffi throws for a library or a function that is not there, and both are optional. */
-function unlessAbsent<T>(find: () => T): T | undefined {
-  try {
-    return find();
-  } catch (error) {
-    if (error instanceof Error) return undefined;
-    throw error;
-  }
 }

@@ -4,7 +4,8 @@
  * It ends with this process, and repeats its own steps whenever it is restarted alone.
  */
 
-import type { Undo } from '#common';
+import { messageOf, type Undo } from '#common';
+import { installIsal } from '#common/system/packages';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import { awaitRefilledQuorum } from '#membership/disks/second-replica';
 import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
@@ -71,6 +72,11 @@ export async function startPlanes(
     const { quiesceContainers } = await import('#compute-hooks/drivers/container/quiesce');
     const guests = () => (folder.files.existsSync(folder.root) ? guestsFolders(folder) : []);
     opened.add(() => quiesceContainers(guests(), context.log));
+  } else if (supervisor !== undefined) {
+    // With servers, ISA-L comes with their packages.
+    const stopping = new AbortController();
+    installIsal(stopping.signal).catch((error: unknown) => context.log.warn(messageOf(error)));
+    opened.add(() => stopping.abort());
   }
 
   // 3. The control plane opens the database and identity, and creates the first buckets.
