@@ -17,6 +17,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, URL>
     backup: new URL('./commands/backup/backup.ts', import.meta.url),
     'master-key': new URL('./commands/master-key.ts', import.meta.url),
     migrate: new URL('./commands/buckets/migrate.ts', import.meta.url),
+    target: new URL('./commands/target.ts', import.meta.url),
   },
   Operation: {
     up: new URL('./commands/up.ts', import.meta.url),

@@ -9,6 +9,9 @@ export const readsGrownRings = (release: string): boolean => !isOlder(release, '
 /** The first release that reads compressed blobs. */
 export const compressingRelease = '0.7.0';
 
+/** The first release that reads stored targets of notifications. */
+export const storedTargetsRelease = '0.8.0';
+
 /** The oldest release that may run once a rolling upgrade has ended. */
 export const currentRelease = '0.8.0';
 

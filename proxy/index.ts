@@ -33,6 +33,8 @@ export type { LockOption } from './s3/config/bucket-options.ts';
 export { accessKeyCalls } from './s3/iam/access-keys.ts';
 export { type IamUserState, iamUserAdmin } from './s3/iam/user-admin.ts';
 export { s3Settings, suspectS3Documents } from './s3/index.ts';
+export { type TargetCalls, targetCalls } from './s3/notify/target-calls.ts';
+export type { TargetComparison, TargetView } from './s3/notify/targets/target-admin.ts';
 export { defaultEncryptionOf } from './s3/sse.ts';
 export * from './server.ts';
 export * from './settings.ts';

@@ -81,6 +81,8 @@ const isMainThread = ({ workers }: ObjectListenerOptions): boolean =>
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
   readonly outgoing?: OutgoingGate;
+  /** False while a machine may run a release that knows no stored targets. */
+  readonly allReadStoredTargets?: (() => boolean) | undefined;
   readonly foreignStores?: ForeignStores | undefined;
   /** Both APIs follow the same symlinks and container ACLs. */
   readonly swift: SwiftSettings;
@@ -148,16 +150,25 @@ export interface S3Server extends ListeningServer {
 export async function createS3Server(input: S3ListenerOptions): Promise<S3Server> {
   const options = { ...input, objects: withQuotas(withDeletionNotes(input)) };
   const { s3: settings, objects, clock, log, random } = options;
+  const { targets, targetAdmin } = openTargets({ ...options, settings });
   const notifier = createNotifier({
     ...options,
     settings,
-    targets: openTargets(settings.notificationTargets),
+    targets,
     isMainThread: isMainThread(options),
   });
   const accessLog = new AccessLog({ objects, clock, log, random, region: settings.region });
   const { symlinkHopsMax } = input.swift;
   const accessRules = s3AccessRules(input.swift);
-  const s3 = { ...options, settings, notifier, accessLog, symlinkHopsMax, accessRules };
+  const s3 = {
+    ...options,
+    settings,
+    notifier,
+    targetAdmin,
+    accessLog,
+    symlinkHopsMax,
+    accessRules,
+  };
   let accounts: Accounts | undefined;
   const server = await openListener(options, {
     name: 's3',

@@ -242,7 +242,7 @@ export const mostUsedSettings: readonly string[] = Object.entries({
   storage: ['reserveBytes', 'indexFolder'],
   replicator: ['copyBytesPerSecond', 'orphanKeepMs'],
   proxy: ['requestLogBytesMax', 'requestLogKeepMs'],
-  s3: ['region', 'baseDomains', 'websiteDomains', 'staleUploadMs', 'notificationTargets'],
+  s3: ['region', 'baseDomains', 'websiteDomains', 'staleUploadMs'],
   gateway: ['cacheBytes'],
   api: ['tls', 'certificateFile', 'keyFile', 'publicHost', 'publicUrl', 'trustedProxies'],
   journal: ['auditKeepDays'],

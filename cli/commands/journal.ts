@@ -1,7 +1,7 @@
 /** `pileus events` and `pileus audit`: the event and audit logs of a running cloud. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { AuditSummary, EventSummary } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
@@ -66,6 +66,8 @@ interface AuditOptions extends OutputOptions {
   readonly action?: string;
   readonly since?: number;
   readonly failed?: boolean;
+  readonly follow?: boolean;
+  readonly after?: number;
   readonly limit: number;
 }
 
@@ -82,31 +84,47 @@ export function auditCommand(): Command {
     )
     .option('--since <time>', 'only entries since a date, or within -2h', instantArgument)
     .option('--failed', 'only denied or failed requests')
+    .option('--follow', 'print new entries as they arrive, oldest first')
+    .addOption(
+      new Option('--after <cursor>', 'follow from the cursor of an entry of --follow --json')
+        .argParser(integerArgument(0, Number.MAX_SAFE_INTEGER))
+        .implies({ follow: true }),
+    )
     .option('--limit <n>', 'maximum number of entries', integerArgument(1, 1_000), 100)
     .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async ({ data, json, since, ...filter }: AuditOptions) => {
+    .action(async ({ data, json, since, follow, after, ...filter }: AuditOptions) => {
       const args =
         since === undefined ? filter : { ...filter, since: new Date(since).toISOString() };
-      const records = await call(folderOf({ data }), 'audit-list', args);
-      print(json === true ? records : renderAudit(printable(records)));
+      const folder = folderOf({ data });
+      if (follow !== true) {
+        const records = await call(folder, 'audit-list', args);
+        return print(json === true ? records : renderTable(auditColumns, auditRows(records)));
+      }
+      const printRows = tablePrinter(auditColumns);
+      for (let cursor = after; isOutputOpen();) {
+        const page = await call(folder, 'audit-feed-list', { ...args, after: cursor });
+        if (json === true) for (const record of page.records) print(JSON.stringify(record));
+        else printRows(auditRows(page.records));
+        cursor = page.cursor;
+        if (page.records.length < args.limit) await sleep(followMs);
+      }
     });
 }
 
-function renderAudit(records: readonly AuditSummary[]): string {
-  return renderTable(
-    ['when', 'user', 'project', 'action', 'resource', 'status', 'from', 'details'],
-    records.map((line) => [
-      line.at,
-      line.user_name ?? line.user_id ?? '-',
-      line.project_name ?? line.project_id ?? '-',
-      line.description ?? line.action,
-      line.resource_name ?? line.resource_id ?? '-',
-      String(line.status),
-      line.address,
-      Object.entries(line.details ?? {})
-        .map((pair) => printable(pair).join('='))
-        .join(' '),
-    ]),
-  );
+const auditColumns = ['when', 'user', 'project', 'action', 'resource', 'status', 'from', 'details'];
+
+function auditRows(records: readonly AuditSummary[]) {
+  return printable(records).map((line) => [
+    line.at,
+    line.user_name ?? line.user_id ?? '-',
+    line.project_name ?? line.project_id ?? '-',
+    line.description ?? line.action,
+    line.resource_name ?? line.resource_id ?? '-',
+    String(line.status),
+    line.address,
+    Object.entries(line.details ?? {})
+      .map((pair) => printable(pair).join('='))
+      .join(' '),
+  ]);
 }

@@ -16,6 +16,7 @@ import type { Call, Connection } from './connection.ts';
 import { refuseMistakes, type TenantsFile } from './file/tenants-file.ts';
 import { Mistake } from './file/yaml-document.ts';
 import { type Change, ordered, stepsOf } from './plan/order.ts';
+import { planTargets } from './plan/plan-targets.ts';
 import { planTenants } from './plan/plan-tenants.ts';
 import { readCloud } from './read-cloud.ts';
 
@@ -59,6 +60,7 @@ export async function planFile(
   { prune }: ApplyOptions,
 ): Promise<Planned> {
   const plan = planTenants(file, await readCloud(call, file.tenants), { prune, user });
+  await planTargets(plan, call);
   for (const [code, line] of plan.codes)
     await call('forecast-code', { code: parseCode(code) }).catch((error: unknown) => {
       if (!isFailure(error, 'invalid') && !isFailure(error, 'conflict')) throw error;

@@ -13,7 +13,8 @@ export async function exportCloud(call: Call): Promise<{ text: string; undescrib
 }
 
 function omitImplied(cloud: Cloud): void {
-  const { users, projects, administrator } = cloud;
+  const { users, projects, administrator, targets } = cloud;
+  for (const [name, { url }] of targets) if (url === undefined) targets.delete(name);
   for (const { keys, roles } of users.values())
     for (const key of keys?.values() ?? [])
       if (roles?.size === 1 && roles.has(key.project ?? '')) key.project = undefined;

@@ -1,5 +1,5 @@
 /** Describes a running cloud in the terms of the file. */
-import { Failure, inParallel } from '#common';
+import { Failure, inParallel, isFailure } from '#common';
 import type { UserSummary } from '#core/control/calls/call-results';
 import type { Cursor } from '#core/control/calls/storage-call-table';
 import {
@@ -14,12 +14,14 @@ import type { Call } from './connection.ts';
 import type { Bucket, Key, Project, Tenants, User, Volume } from './file/declarations.ts';
 import { namingProjects, type Policy } from './file/policy.ts';
 import { quotasOf } from './file/quotas.ts';
+import type { Target } from './file/targets.ts';
 import { countsOf } from './file/values.ts';
 
 export interface Cloud {
   readonly projects: Map<string, Project>;
   /** Without the cloud's own administrator. */
   readonly users: Map<string, User>;
+  readonly targets: Map<string, Target>;
   readonly administrator: string;
   readonly projectIds: Map<string, string>;
   readonly defaults: ProjectPage['defaults'];
@@ -75,7 +77,22 @@ export async function readCloud(call: Call, wanted: Tenants = {}): Promise<Cloud
     const volumes = await call('tenant-volume-list', { project: name, names: ofFile });
     project.volumes = volumesOf(cloud, name, volumes);
   });
+  await readTargets(call, cloud);
   return cloud;
+}
+
+async function readTargets(call: Call, { targets, undescribed }: Cloud): Promise<void> {
+  const all = await call('target-list', {}).catch((error: unknown) => {
+    // Release 0.7 stores none.
+    if (isFailure(error, 'missing') || isFailure(error, 'invalid')) return [];
+    throw error;
+  });
+  for (const { name, url, projects, audit, format, timeout_ms: timeout, follows_setting } of all) {
+    if (follows_setting) undescribed.push(`target ${name}: s3.notificationTargets defines it`);
+    else if (url.includes('***')) undescribed.push(`target ${name}: its URL may hold a secret`);
+    const shown = follows_setting || url.includes('***') ? {} : { url };
+    targets.set(name, { ...shown, projects, audit, format, timeout });
+  }
 }
 
 const referenceOf = ({ name, iam, projects }: UserSummary): string =>
@@ -95,7 +112,14 @@ async function readProjects(call: Call): Promise<Cloud> {
     projects: new Map(
       entries.map(({ name, limits }) => [name, { quotas: quotasOf(limits, defaults) }]),
     ),
-    ...{ users: new Map(), administrator, projectIds, defaults, otherAcls: new WeakMap() },
+    ...{
+      users: new Map(),
+      targets: new Map(),
+      administrator,
+      projectIds,
+      defaults,
+      otherAcls: new WeakMap(),
+    },
     ...{ custom: new WeakSet(), disabledProjects: new Set(disabled), newBlocks: [] },
     undescribed: disabled.map(
       (name) => `project ${name}: it is disabled, so its public access is left out`,

@@ -36,6 +36,23 @@ export function systemTrust(): { readonly secureContext: SecureContext } {
   return { secureContext: trusted };
 }
 
+/** In PEM: further CAs, and a client certificate with its key. */
+export interface ClientCertificates {
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly privateKey?: string | undefined;
+}
+
+export function clientTrust({
+  ca,
+  cert,
+  privateKey: key,
+}: ClientCertificates): ReturnType<typeof systemTrust> {
+  if ((ca ?? cert) === undefined) return systemTrust();
+  const all = [...machineCas(), ...(ca === undefined ? [] : [ca])];
+  return { secureContext: createSecureContext({ ca: all, cert, key }) };
+}
+
 export function readCaFile(path: string): string {
   const text = readOperatorFile(path);
   if (text.includes('CERTIFICATE-----')) return text;
@@ -44,9 +61,7 @@ export function readCaFile(path: string): string {
 }
 
 const trustWith = (caFile: string | undefined): ReturnType<typeof systemTrust> =>
-  caFile === undefined
-    ? systemTrust()
-    : { secureContext: createSecureContext({ ca: [...machineCas(), readCaFile(caFile)] }) };
+  clientTrust({ ca: caFile === undefined ? undefined : readCaFile(caFile) });
 
 /** Empty without a proxy. As for curl, the scheme is optional. */
 function proxyIn(name: string): string {

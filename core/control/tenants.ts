@@ -9,7 +9,7 @@ const route = routesFor<Caller>();
 
 const reads = [
   ...['tenant-project-list', 'tenant-bucket-list', 'tenant-user-show', 'tenant-volume-list'],
-  ...['user-list', 'tenant-iam-list', 'forecast-code'],
+  ...['user-list', 'tenant-iam-list', 'forecast-code', 'target-list', 'target-compare'],
 ] as const satisfies readonly CallName[];
 
 /** None deletes a bucket or a volume. */
@@ -18,7 +18,7 @@ const changes = [
   ...['tenant-user-policy-set', 'tenant-role-set', 'tenant-key-set', 'quota-set'],
   ...['bucket-create', 'bucket-quota', 'bucket-set', 'tenant-public-set', 'user-key-suspend'],
   ...['user-role', 'user-password', 'user-enable', 'user-disable', 'user-key-delete'],
-  ...['volume-create', 'volume-set', 'volume-extend'],
+  ...['volume-create', 'volume-set', 'volume-extend', 'target-set', 'target-remove'],
 ] as const satisfies readonly CallName[];
 
 export type TenantCallName = (typeof reads)[number] | (typeof changes)[number];

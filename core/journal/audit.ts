@@ -21,6 +21,7 @@ import { type AuditRecord, bounded } from '#common/audit/audit-record';
 import type { IdentifiedRecord } from '#common/audit/outbox-row';
 import { findRow, type State } from '#core/state';
 import { AuditIntake, type IntakeOptions } from './audit-intake.ts';
+import { appendAudit, findCursor, lastCursor } from './audit-order.ts';
 import type { AuditRow, JournalTables } from './migrations.ts';
 import type { ResourceRef } from './resource-names.ts';
 import type { JournalSettings } from './settings.ts';
@@ -44,6 +45,11 @@ export interface AuditFilter {
   readonly failed?: boolean | undefined;
   readonly marker?: string | undefined;
   readonly limit: number;
+}
+
+export interface AuditPage {
+  readonly records: readonly (IdentifiedRecord & { readonly seq: number })[];
+  readonly cursor: number;
 }
 
 export interface AuditOptions {
@@ -134,11 +140,7 @@ export class AuditTrail {
   private async store(records: readonly IdentifiedRecord[]): Promise<void> {
     const rows = (await this.withNames(records)).map(rowOf);
     for (let at = 0; at < rows.length; at += groupMax)
-      await this.db
-        .insertInto('audit')
-        .values(rows.slice(at, at + groupMax))
-        .onConflict((conflict) => conflict.doNothing())
-        .execute();
+      await appendAudit(this.options.state, rows.slice(at, at + groupMax));
   }
 
   /** Adds the names of users and projects that the records lack. */
@@ -172,6 +174,44 @@ export class AuditTrail {
   /** Newest first. */
   async list(filter: AuditFilter): Promise<IdentifiedRecord[]> {
     if (filter.marker === undefined) await this.catchUp();
+    let query = this.select(filter);
+    if (filter.marker !== undefined) {
+      const marker = await findRow(this.db, 'audit', { id: filter.marker }, ['at_us', 'id']);
+      if (marker === undefined) return [];
+      query = query.where((where) =>
+        where.or([
+          where('at_us', '<', marker.at_us),
+          where.and([where('at_us', '=', marker.at_us), where('id', '<', marker.id)]),
+        ]),
+      );
+    }
+    const rows = await query
+      .orderBy('at_us', 'desc')
+      .orderBy('id', 'desc')
+      .limit(filter.limit)
+      .execute();
+    return await this.withNames(rows.map(recordOf));
+  }
+
+  /**
+   * The records that arrived after a cursor, oldest first. Without one, it begins at `sinceUs`, or
+   * else at the end. A reader that passes on the returned cursor sees each record once.
+   */
+  async follow(after: number | undefined, filter: Omit<AuditFilter, 'marker'>): Promise<AuditPage> {
+    await this.catchUp();
+    const end = (await findCursor(this.db, lastCursor)) ?? 0;
+    const start = after ?? (filter.sinceUs === undefined ? end : 0);
+    const rows = await this.select(filter)
+      .where('seq', '>', start)
+      .where('seq', '<=', end)
+      .orderBy('seq')
+      .limit(filter.limit)
+      .execute();
+    const records = rows.map((row) => ({ ...recordOf(row), seq: Number(row.seq) }));
+    return { records, cursor: records[filter.limit - 1]?.seq ?? end };
+  }
+
+  private select(filter: AuditFilter) {
     let query = this.db.selectFrom('audit').selectAll();
     const exact = {
       user_id: filter.userId,
@@ -193,26 +233,11 @@ export class AuditTrail {
     if (filter.sinceUs !== undefined) query = query.where('at_us', '>=', filter.sinceUs);
     if (filter.untilUs !== undefined) query = query.where('at_us', '<=', filter.untilUs);
     if (filter.failed !== undefined) query = query.where('status', filter.failed ? '>=' : '<', 400);
-    if (filter.marker !== undefined) {
-      const marker = await findRow(this.db, 'audit', { id: filter.marker }, ['at_us', 'id']);
-      if (marker === undefined) return [];
-      query = query.where((where) =>
-        where.or([
-          where('at_us', '<', marker.at_us),
-          where.and([where('at_us', '=', marker.at_us), where('id', '<', marker.id)]),
-        ]),
-      );
-    }
-    const rows = await query
-      .orderBy('at_us', 'desc')
-      .orderBy('id', 'desc')
-      .limit(filter.limit)
-      .execute();
-    return await this.withNames(rows.map(recordOf));
+    return query;
   }
 }
 
-function rowOf(record: IdentifiedRecord): AuditRow {
+function rowOf(record: IdentifiedRecord): Omit<AuditRow, 'seq'> {
   const { details = {} } = record;
   return {
     id: record.id,

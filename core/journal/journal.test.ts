@@ -15,6 +15,7 @@ import {
   Events,
   journalMigrations,
   journalSettings,
+  startAuditForwarding,
   startJournalPruning,
 } from './index.ts';
 
@@ -191,6 +192,43 @@ describe.each(engines)('the journal on %s', (engine) => {
     expect(await audit.list({ user: 'name of u', limit: 100 })).toHaveLength(61);
     expect(await audit.list({ resource: 'b\ufffd7', limit: 100 })).toHaveLength(1);
     expect([...rows.keys()]).toEqual(['later release']);
+    await audit.close();
+  });
+
+  it('follows the audit log in the order of arrival, and passes it to each target', async () => {
+    const parts = { state, clock: systemClock, log: silentLogger };
+    const audit = new AuditTrail({ ...parts, settings, random: systemRandom });
+    const add = (resourceName: string, atUs: number) =>
+      audit.record(record({ resourceName, atUs }));
+    const namesOf = (all: readonly AuditRecord[]) => all.map((one) => one.resourceName);
+    add('before', 5);
+    const start = await audit.follow(undefined, { limit: 2 });
+    expect(start.records).toEqual([]);
+    for (const [at, name] of ['c', 'b', 'a'].entries()) add(name, 30 - at);
+    const first = await audit.follow(start.cursor, { limit: 2 });
+    const second = await audit.follow(first.cursor, { limit: 2 });
+    expect([namesOf(first.records), namesOf(second.records)]).toEqual([['c', 'b'], ['a']]);
+
+    const heard: Record<string, unknown[]> = { open: [], full: [], failing: [] };
+    const forward = async (room: Record<string, number>, count: number) => {
+      const job = startAuditForwarding({
+        ...{ ...parts, audit },
+        targets: async () => Object.keys(heard).map((name) => ({ name, sinceUs: 10 })),
+        enqueue: async (target, records) => {
+          if (room[target] === undefined) throw new Error('no quorum');
+          const taken = records.slice(0, room[target]);
+          room[target] = 0;
+          heard[target]?.push(...namesOf(taken));
+          return taken.length;
+        },
+      });
+      await until(() => expect(Object.values(heard).flat()).toHaveLength(count));
+      await job.stop();
+    };
+    await forward({ open: 9, full: 1 }, 4);
+    expect(heard).toEqual({ open: ['c', 'b', 'a'], full: ['c'], failing: [] });
+    await forward({ open: 9, full: 9, failing: 9 }, 9);
+    for (const names of Object.values(heard)) expect(names).toEqual(['c', 'b', 'a']);
     await audit.close();
   });
 

@@ -47,9 +47,14 @@ export type AuditRow = {
   resource_name: string | null;
   /** A JSON object of texts. */
   details: string | null;
+  /** The order of arrival. Null in the records of release 0.7 and earlier. */
+  seq: number | null;
 };
 
-export type JournalTables = { event: EventRow; audit: AuditRow };
+/** `name` is empty for the last `seq` that was given out. Other rows say what a target has got. */
+export type AuditCursorRow = { name: string; seq: number };
+
+export type JournalTables = { event: EventRow; audit: AuditRow; audit_cursor: AuditCursorRow };
 
 export const journalMigrations: ModuleMigrations = {
   room: 'journal',
@@ -59,6 +64,7 @@ export const journalMigrations: ModuleMigrations = {
     { number: 3, name: 'signal secrets removed from the audit trail', apply: removeSignalSecrets },
     { number: 4, name: 'offset of transaction IDs', apply: createXidOffset },
     { number: 5, name: 'names in the audit log', apply: addAuditNames },
+    { number: 6, name: 'order of the audit log', apply: addAuditOrder },
   ],
   afterSteps: adjustXidOffset,
 };
@@ -106,4 +112,10 @@ async function addAuditNames(db: MigrationDb): Promise<void> {
     .text('description? user_name? project_name?')
     .text('resource_type? resource_id? resource_name? details?')
     .execute();
+}
+
+async function addAuditOrder(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'audit').bigint('seq?').execute();
+  await createIndex(db, 'audit', 'seq');
+  await createTable(db, 'audit_cursor').text('name', { primaryKey: true }).bigint('seq').execute();
 }

@@ -28,7 +28,10 @@ const included = new Map([
   [fenceTable, /^/],
   ['object-key', /^/],
   ['object-duty', /^(?!note |recode$|region-)/],
-  ['dialect-record', /^(iam-(?!change )|swift synced-container$|site-port $)/],
+  [
+    'dialect-record',
+    /^(iam-(?!change )|swift synced-container$|(site-port|notification-target) $)/,
+  ],
 ]);
 
 const header = 'pileus-settings 1 ';

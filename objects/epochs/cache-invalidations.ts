@@ -9,6 +9,8 @@ export interface Invalidation {
   readonly drains?: true;
   /** The account's IAM users, keys or policies changed. */
   readonly isIam?: true;
+  /** The targets of notifications changed. They belong to no account. */
+  readonly isTargets?: true;
   /** A website of the account has this slot. The receiver answers when it listens at its port. */
   readonly siteSlot?: number;
 }

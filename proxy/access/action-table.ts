@@ -78,6 +78,7 @@ const equivalents = {
   'admin:UpdateServiceAccount': 'iam:CreateAccessKey iam:UpdateAccessKey',
   'admin:RemoveServiceAccount': 'iam:DeleteAccessKey',
   'admin:ListServiceAccounts': 'iam:ListAccessKeys',
+  'admin:ConfigUpdate': '',
   'admin:ServerInfo': '',
   'admin:DataUsageInfo': '',
   'admin:GetBucketQuota': '',

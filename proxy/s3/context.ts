@@ -10,6 +10,7 @@ import type { Accounts } from './iam/accounts.ts';
 import type { KeyUses } from './iam/key-uses.ts';
 import type { OpenIdProvider } from './minio/openid-providers.ts';
 import type { Notifier } from './notify/notifier.ts';
+import type { TargetAdmin } from './notify/targets/target-admin.ts';
 import type { ForeignStores } from './replication/foreign-stores.ts';
 import type { S3Reply, S3Request } from './request/request.ts';
 import type { S3Settings } from './settings.ts';
@@ -31,6 +32,7 @@ export interface S3Services {
   /** For verifying the signatures of POST forms. */
   readonly proving: AuthenticateOptions;
   readonly notifier: Notifier;
+  readonly targetAdmin?: TargetAdmin | undefined;
   readonly foreignStores?: ForeignStores | undefined;
   readonly symlinkHopsMax?: number | undefined;
   readonly accessRules?: AccessRules | undefined;

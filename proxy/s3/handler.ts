@@ -29,6 +29,7 @@ import { isQueryRequest, refuseQuery } from './iam/query-api.ts';
 import type { AdminRoute } from './minio/admin/admin-api.ts';
 import { refuseMinioExtensions } from './minio/extensions.ts';
 import { type Notifier, silentNotifier } from './notify/notifier.ts';
+import type { TargetAdmin } from './notify/targets/target-admin.ts';
 import {
   controlAddress,
   controlError,
@@ -88,6 +89,7 @@ export interface S3Options {
   readonly metrics: Metrics;
   /** Without it, notification configurations are rejected. */
   readonly notifier?: Notifier;
+  readonly targetAdmin?: TargetAdmin | undefined;
   /** Without it, IAM and STS are disabled. */
   readonly accounts?: Accounts;
   /** Without it, websites have only host names. */
@@ -128,6 +130,7 @@ export function createS3Handler(options: S3Options): Handler {
     log: options.log,
     proving,
     notifier: options.notifier ?? silentNotifier,
+    targetAdmin: options.targetAdmin,
     foreignStores: options.foreignStores,
     symlinkHopsMax: options.symlinkHopsMax,
     accessRules: options.accessRules,

@@ -8,7 +8,7 @@ export { queryActions } from './iam/query-api.ts';
 export { createNotifier } from './notify/create-notifier.ts';
 export type { Notifier } from './notify/notifier.ts';
 export { withNotifications } from './notify/swift-notifications.ts';
-export { openTargets } from './notify/targets.ts';
+export { openTargets } from './notify/targets/open-targets.ts';
 export { createS3Refusal } from './request/refuse-early.ts';
 export { routes as s3Routes } from './routes.ts';
 export { type S3Settings, s3Settings } from './settings.ts';

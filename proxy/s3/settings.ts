@@ -4,7 +4,7 @@ import { declareSettings, type SettingsOf } from '#common';
 import { parseOrigin } from '#common/input/urls';
 import { domains, lenient, listOf, matching } from '#common/setting-parsers';
 import { parseOpenIdProvider } from './minio/openid-providers.ts';
-import { parseTarget } from './notify/targets.ts';
+import { parseTarget } from './notify/targets/definition.ts';
 
 export const s3Settings = declareSettings({
   region: {
@@ -103,7 +103,7 @@ export const s3Settings = declareSettings({
     parse: listOf(parseTarget, /,/),
     example: 'hook=https://example.org/hook',
     about:
-      'Comma-separated NAME=URL targets of bucket notifications: http(s)://… for a webhook, redis://HOST:PORT/STREAM for a Redis stream. Options follow a #, as in `#projects=shop+blog&token=SECRET&format=minio&timeout=30s`. Without `projects`, only the project `admin` can use a target.',
+      'Comma-separated NAME=URL targets that each start copies to the stored ones. `pileus target add` needs no restart. Options follow a #, as in `#projects=shop+blog&token=SECRET&format=minio&timeout=30s`.',
   },
   notificationsMax: {
     type: 'integer',

@@ -35,6 +35,7 @@ import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { withIamUsers } from './calls/iam-user-calls.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { quotaCalls } from './calls/quota-calls.ts';
+import { openTargetCalls } from './calls/target-calls.ts';
 import { tenantCalls } from './calls/tenant-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import { websiteUrls } from './calls/website-urls.ts';
@@ -203,6 +204,7 @@ export async function openServices(
     ...quotaCalls({ identity, quotas: core.quotas, objects }),
     ...tenantCalls({ identity, admin, quotas: core.quotas, objects }),
     ...operationCalls(core),
+    ...openTargetCalls({ ...core, targets: data.targets }, context, opened),
     ...firstBucketCalls({ identity, admin, objects }),
     'bucket-traffic': async ({ account, container, span }) => {
       await objects.containers.open(account, container);

@@ -26,6 +26,7 @@ import { keyCalls } from './calls/key-calls.ts';
 import { RequestCalls } from './calls/request-calls.ts';
 import { restartCalls } from './calls/restart-calls.ts';
 import { roundCalls } from './calls/round-calls.ts';
+import { openTargetCalls } from './calls/target-calls.ts';
 import { type Certificates, openCertificates } from './certificates.ts';
 import { type ClusterPort, openClusterPort } from './cluster-port.ts';
 import { type MigrationControl, openMigration } from './migration.ts';
@@ -112,7 +113,8 @@ export async function openDataPlane(
     backups,
     recorder: overview.recorder,
   };
-  return { ...whole, data: forControlPlane(whole, { endpoints, calls, status }, context) };
+  const targets = openTargetCalls(plane, context, opened);
+  return { ...whole, data: forControlPlane(whole, { endpoints, calls, status, targets }, context) };
 }
 
 async function openListenersTls(
@@ -149,7 +151,7 @@ function storageCalls(
 
 function forControlPlane(
   plane: Omit<OpenedDataPlane, 'data'>,
-  own: Pick<DataPlane, 'endpoints' | 'calls' | 'status'>,
+  own: Pick<DataPlane, 'endpoints' | 'calls' | 'status' | 'targets'>,
   { clock, settings, random }: ServerContext,
 ): DataPlane {
   const { objects, authenticator, workers, traffic } = plane;

@@ -21,7 +21,14 @@ export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<
   const { requests } = plane.workers;
   const served = { objects, authenticator, traffic, requests, iamChanges, ...hooks };
   return plane.workers.listen(
-    { folder, baseAddress, salt, tls: plane.listenersTls?.tls, served },
+    {
+      folder,
+      membership: plane.membership,
+      baseAddress,
+      salt,
+      tls: plane.listenersTls?.tls,
+      served,
+    },
     opened,
   );
 }

@@ -15,7 +15,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import type { NodeWork } from '#membership/status/peer-work';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ListenersTls } from '#membership/tls/public-tls';
-import type { TrafficByContainer } from '#proxy';
+import type { TargetCalls, TrafficByContainer } from '#proxy';
 import type { Rows } from '#quorum';
 import type { ControlHandler } from '#wire/operator/protocol';
 import type { GatewayCalls, ObjectStore } from './storage-calls.ts';
@@ -34,6 +34,7 @@ export interface DataPlane {
   readonly tls: Pick<ListenersTls, 'tls' | 'authority'> | undefined;
   readonly tables: Rows;
   readonly objects: ObjectStore;
+  readonly targets: TargetCalls;
   readonly gateway: GatewayCalls;
   /** Whether volumes are still coming back from a backup of the whole cloud. */
   isRestoring(): Promise<boolean>;

@@ -13,7 +13,7 @@ const reads: ReadonlySet<string> = new Set<CallName>([
   ...(['region-wait', 'region-verify', 'region-under-replicated', 'user-account'] as const),
   ...(['event-end', 'stack-plan', 'stack-files', 'stack-replay', 'stack-explain'] as const),
   ...(['volume-snapshots', 'volume-attachments', 'bucket-find', 'bucket-traffic'] as const),
-  'bucket-restore-plan',
+  ...(['bucket-restore-plan', 'target-compare'] as const),
   ...(['cloud-check-settings', 'members-check-settings'] as const),
 ]);
 
@@ -86,7 +86,7 @@ const shown = new Set([
   ...['bucket', 'regions', 'devices', 'ids', 'without', 'job', 'reason', 'durability', 'revision'],
   ...['path', 'folder', 'file', 'package', 'user', 'access', 'limits', 'keyName'],
   ...['prefix', 'mode', 'iam', 'right', 'policyName', 'paths', 'remove', 'retire', 'weights'],
-  ...['acl', 'block', 'blocks', 'unblock'],
+  ...['acl', 'block', 'blocks', 'unblock', 'projects', 'format'],
 ]);
 
 const statuses: Partial<Record<FailureKind, number>> = {

@@ -9,7 +9,7 @@ import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-sec
 import { expiryHoldFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
-import { admitsOnly, compressingRelease } from '#membership/map-release';
+import { admitsOnly, compressingRelease, storedTargetsRelease } from '#membership/map-release';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
 import { type BaseAddress, firstSitePortOf, movedAddressOf } from '#membership/ports';
@@ -122,7 +122,7 @@ export function createObjects(
   return objects;
 }
 
-export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
+export interface ObjectListenerParts extends ApiParts {
   readonly baseAddress: BaseAddress;
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
@@ -139,7 +139,7 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
 }
 
 export async function listenForObjects(
-  { folder, baseAddress, salt, tls, served, workers }: ObjectListenerParts,
+  { folder, membership, baseAddress, salt, tls, served, workers }: ObjectListenerParts,
   { clock, settings, random, log, metrics, net }: ServerContext,
   opened: Undo,
 ): Promise<ObjectApi> {
@@ -166,6 +166,7 @@ export async function listenForObjects(
     ...(workers && { iamChanges: workers.counters.iamChanges }),
     foreignStores: replicationTargets(secretFilePath(folder, settings, 'replication-targets.yaml')),
     outgoing: outgoingGateOf(folder),
+    allReadStoredTargets: () => admitsOnly(membership.map, storedTargetsRelease),
     s3: settings.s3,
     swift: settings.swift,
     version,

@@ -127,6 +127,8 @@ test('every page is run', () => {
   );
   // test/external/lost-cluster.test.ts runs the first, and helm/csi.test.ts the second.
   const elsewhere = ['recipes/lost-site', 'recipes/kubernetes-volume', ...Object.keys(serverPages)];
+  // test/external/brokers/delivery.test.ts runs this one.
+  elsewhere.push('recipes/events');
   expect([...Object.keys(pages), ...elsewhere].sort()).toEqual(all.sort());
 });
 

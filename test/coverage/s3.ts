@@ -37,8 +37,7 @@ const notes: Readonly<Record<string, string>> = {
   PutObjectLockConfiguration: 'event holds are refused',
   PutObjectRetention: 'event holds are refused',
   PutBucketLogging: '`TargetGrants` are refused',
-  PutBucketNotification:
-    'targets are those of the setting `s3.notificationTargets`; EventBridge is refused',
+  PutBucketNotification: 'targets are those of `pileus target list`; EventBridge is refused',
   PutBucketRequestPayment: '`Requester` is refused',
   PutBucketVersioning: "MinIO's excluded prefixes work; MFA delete is refused",
   PutBucketWebsite: 'served at an origin of its own',

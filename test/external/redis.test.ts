@@ -4,11 +4,12 @@
 
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { silentLogger } from '#common';
+import { silentLogger, systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { findTestProgram } from '../../common/testing/programs.ts';
 import { connectWaker } from '../../core/operations/redis-waker.ts';
-import { openTargets, parseTarget } from '../../proxy/s3/notify/targets.ts';
+import { parseTarget } from '../../proxy/s3/notify/targets/definition.ts';
+import { openTransport } from '../../proxy/s3/notify/transports/open-transport.ts';
 import { freePortBase } from '../support/cloud.ts';
 import { daemonFolder, host, relayTo, startDaemon } from './daemon.ts';
 
@@ -36,9 +37,9 @@ async function startRedis() {
 }
 
 function streamAt(url: string) {
-  const target = openTargets([parseTarget(`stream=${url}/events`)]).get('stream');
-  onTestFinished(() => target?.close());
-  return async () => target?.send('{}').then(() => 'sent', String);
+  const target = openTransport(parseTarget(`stream=${url}/events`).definition, systemClock);
+  onTestFinished(() => target.close());
+  return async () => target.send('{}').then(() => 'sent', String);
 }
 
 test('controllers wake each other again after their connections went silent', async () => {

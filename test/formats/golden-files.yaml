@@ -182,6 +182,9 @@ verification:
 notification-queue:
   test: proxy/s3/notify/golden/notification-queue.test.ts
   1: proxy/s3/notify/golden/notification-queue-1.json
+notification-targets:
+  test: proxy/s3/notify/targets/open-targets.test.ts
+  1: proxy/s3/notify/targets/golden/notification-targets-1.json
 request-log:
   test: proxy/request-log/request-log.test.ts
   1: proxy/request-log/golden/request-log-1.bin

@@ -25,7 +25,7 @@ test('no job of the object service or its APIs has a walk of its own', () => {
     // These four visit no buckets.
     'proxy/s3/iam/regions/peer-sender.ts',
     'proxy/s3/iam/regions/shared-iam.ts',
-    'proxy/s3/notify/create-notifier.ts',
+    'proxy/s3/notify/queue-worker.ts',
     'proxy/sites/site-origins.ts',
     // Container sync waits for other clusters, and the expirer follows a queue of objects.
     'proxy/swift/containers/sync-job.ts',

@@ -36,7 +36,8 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     ...of(
       'admin',
       `RemoveUser SetUserStatus GetUserInfo SetGroupStatus RemoveCannedPolicy SetPolicy
-      InfoCannedPolicy DeleteServiceAccount InfoServiceAccount InfoAccessKey GetBucketQuota`,
+      InfoCannedPolicy DeleteServiceAccount InfoServiceAccount InfoAccessKey GetBucketQuota
+      HelpConfigKV`,
     ),
   ],
   'streams an object, as in test/external/memory-limits': of(
@@ -52,12 +53,12 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
   'takes a body of the size of admin AddCannedPolicy': of(
     'admin',
     `AddUser UpdateGroupMembers AttachPolicy DetachPolicy AddServiceAccount UpdateServiceAccount
-      SetBucketQuota`,
+      SetBucketQuota SetConfigKV DelConfigKV`,
   ),
   'is built like admin ListUsers': of(
     'admin',
     `GetGroup ListGroups ListPolicyEntities ListServiceAccounts ListAccessKeys ServerInfo
-      DataUsageInfo`,
+      DataUsageInfo GetConfigKV`,
   ),
   'is built like iam ListUsers': of('iam', 'GetGroup ListGroups ListEntitiesForPolicy'),
   'takes the form of s3 QueryApi, and concerns one entity or none': of(

@@ -94,6 +94,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
     's3/config/anonymous-policy',
     's3/config/tags',
     's3/iam/regions/shared-iam',
+    's3/notify/targets/definition',
     's3/own-client',
     's3/request/bucket-name',
     'traffic',

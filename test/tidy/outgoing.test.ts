@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { sources } from './sources.ts';
 
 const connects =
-  /\b(dispatcherFor|systemTrust|sendToStore|sendS3)\(|'(undici|ioredis|ldapts)'\)|^import (pg|\{.*\}) from '(pg|undici)'/m;
+  /\b(dispatcherFor|systemTrust|clientTrust|sendToStore|sendS3)\(|'(undici|ioredis|ldapts)'\)|^import (pg|\{.*\}) from '(pg|undici)'/m;
 const feed = 'replicator/feed/lazy-replication.ts';
 const start = 'server/original-systems.ts';
 const onlyReads = '';
@@ -22,7 +22,7 @@ const gates: Record<string, string> = {
   'common/http/acme-client.ts': 'membership/tls/acme-certificate.ts',
   'compute-hooks/drivers/libvirt/esx-libvirt.ts': start,
   'failover/database/sql-session.ts': start,
-  'proxy/s3/notify/targets.ts': 'proxy/s3/notify/courier.ts',
+  'proxy/s3/notify/': 'proxy/s3/notify/courier.ts',
   'proxy/swift/containers/sync-sender.ts': feed,
   'replicator/foreign/replication-targets.ts': feed,
   'replicator/foreign/sources/': 'replicator/foreign/sources/open-source.ts',

@@ -5,6 +5,7 @@ import { parseOrigin } from '#common/input/urls';
 import { publicBlocks } from '#core/control/calls/storage-call-table';
 import { tenantRoles } from '#core/control/calls/tenant-call-table';
 import { checkTags } from '#proxy/s3/config/tags';
+import { checkTargetName } from '#proxy/s3/notify/targets/definition';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
 import { checkAccessKey } from '#server/control-plane/first-start';
 import { formatLock, lockArgument } from '../../commands/buckets/bucket-options.ts';
@@ -13,6 +14,7 @@ import { sizeArgument } from '../../commands/options.ts';
 import { type Form, field, listOf, mapOf, orNone, recordOf, scalar, type Values } from './forms.ts';
 import { policy } from './policy.ts';
 import { quotas } from './quotas.ts';
+import { targetFields } from './targets.ts';
 import * as values from './values.ts';
 
 const { flag, matching, oneOf, span, text } = values;
@@ -271,6 +273,10 @@ export const projectFields = {
 const fileFields = {
   projects: field('Projects, by name', mapOf(projectName, recordOf(projectFields))),
   users: field('Users that have roles in projects', mapOf(plainName(255), recordOf(userFields))),
+  targets: field(
+    'Receivers of bucket events and of the audit log, by name',
+    mapOf(checkTargetName, orNone(recordOf(targetFields))),
+  ),
 };
 
 export const tenantsForm = recordOf(fileFields);

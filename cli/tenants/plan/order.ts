@@ -19,7 +19,17 @@ const stages = ['prepare', 'narrow', 'turn', 'widen'] as const;
  * The order within a stage. Buckets precede users, because a change of a bucket reads the IAM users
  * of its project. A new user's key follows its policies.
  */
-const kinds = ['project', 'bucket', 'user', 'policy', 'role', 'grant', 'key', 'volume'] as const;
+const kinds = [
+  'project',
+  'bucket',
+  'user',
+  'policy',
+  'role',
+  'grant',
+  'key',
+  'volume',
+  'target',
+] as const;
 
 export type Stage = (typeof stages)[number];
 export type Make = (call: Call) => Promise<unknown>;

@@ -55,6 +55,7 @@ import type {
 import { credentialCallTable } from './credential-call-table.ts';
 import { requestCallTable } from './request-call-table.ts';
 import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
+import { targetCallTable } from './target-call-table.ts';
 import { tenantCallTable } from './tenant-call-table.ts';
 
 export type CallName = keyof typeof callTable;
@@ -116,6 +117,16 @@ const backupTarget = {
   container: optional(name),
 };
 const backupAccess = { ...backupTarget, passphrase: optional(password) };
+const auditFilter = {
+  user: filter,
+  project: filter,
+  resource: optional(text(1_024)),
+  service: filter,
+  action: filter,
+  since: filter,
+  failed: flag,
+  limit,
+};
 const backup = text(512);
 const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
 const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
@@ -129,6 +140,7 @@ export const callTable = {
   ...storageCallTable,
   ...requestCallTable,
   ...tenantCallTable,
+  ...targetCallTable,
   ...credentialCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
@@ -270,16 +282,12 @@ export const callTable = {
   'operation-cancel': takes({ id: text(64) }).returns<answers.OperationSummary>(),
   'event-list': takes({ after: filter, type: filter, limit }).returns<answers.EventPage>(),
   'event-end': takes({}).returns<{ cursor: string }>(),
-  'audit-list': takes({
-    user: filter,
-    project: filter,
-    resource: optional(text(1_024)),
-    service: filter,
-    action: filter,
-    since: filter,
-    failed: flag,
-    limit,
-  }).returns<answers.AuditSummary[]>(),
+  'audit-list': takes(auditFilter).returns<answers.AuditSummary[]>(),
+  /** In the order of their arrival. Without `after` and `since`, it only returns the log's end. */
+  'audit-feed-list': takes({ ...auditFilter, after: optional(integer(0, 2 ** 53 - 1)) }).returns<{
+    records: (answers.AuditSummary & { cursor: number })[];
+    cursor: number;
+  }>(),
 
   'recovery-list': takes({}).returns<RecoveryReport>(),
   'recovery-repair': takes({}).returns<readonly ActionResult[]>(),

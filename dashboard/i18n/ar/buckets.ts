@@ -251,7 +251,7 @@ export const buckets: PageWords['buckets'] = {
   notifications: 'إشعارات الأحداث',
   noNotifications: 'لا توجد إشعارات. أضف قاعدة للإبلاغ عن الكائنات الجديدة والمحذوفة.',
   target: 'ARN الوجهة',
-  targetHint: 'يعرّف المشغّل الوجهات في الإعداد s3.notificationTargets.',
+  targetHint: 'يعرّف المشغّل الوجهات بالأمر pileus target add.',
   quota: 'الحصة',
   quotaHint: 'اترك الحقل فارغًا لعدم وضع حد.',
   totalSize: 'حجم كل الإصدارات',

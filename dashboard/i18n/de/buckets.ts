@@ -265,7 +265,7 @@ export const buckets: PageWords['buckets'] = {
   noNotifications:
     'Keine Benachrichtigungen. Mit einer Regel werden neue und gelöschte Objekte gemeldet.',
   target: 'Ziel-ARN',
-  targetHint: 'Der Betreiber legt Ziele in der Einstellung s3.notificationTargets fest.',
+  targetHint: 'Der Betreiber legt Ziele mit dem Befehl pileus target add fest.',
   quota: 'Kontingent',
   quotaHint: 'Ein leeres Feld bedeutet unbegrenzt.',
   totalSize: 'Größe aller Versionen',

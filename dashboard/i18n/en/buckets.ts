@@ -256,7 +256,7 @@ export const buckets = {
   notifications: 'Event notifications',
   noNotifications: 'No event notifications. Add a rule to report new and deleted objects.',
   target: 'Destination ARN',
-  targetHint: 'The operator defines destinations in the setting s3.notificationTargets.',
+  targetHint: 'The operator defines destinations with the command pileus target add.',
   quota: 'Quota',
   quotaHint: 'Leave a field empty for no limit.',
   totalSize: 'Size of all versions',

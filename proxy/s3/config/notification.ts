@@ -57,7 +57,7 @@ export const notificationDocument: BucketDocument<readonly NotificationRule[]> =
         throw invalidArgument(
           target,
           'null',
-          `Unable to validate the following destination configurations: ${shortened(target)} names no target of this project. Ask the operator for a name in s3.notificationTargets that has the project in its projects=, and use arn:aws:sqs:::NAME or arn:minio:sqs::NAME:webhook`,
+          `Unable to validate the following destination configurations: ${shortened(target)} names no target of this project. Ask the operator for a name in \`pileus target list\` that has the project, and use arn:aws:sqs:::NAME or arn:minio:sqs::NAME:webhook`,
         );
       const unsent = events.find((event) => !amazonEvents.has(event) && !accessEvents.has(event));
       if (unsent !== undefined && format !== 'minio')

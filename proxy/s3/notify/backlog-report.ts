@@ -23,7 +23,10 @@ const workOf = (subject: string, remedy: string): Work => ({
   dependsOnProject: true,
 });
 const deliveryTo = (target: string): Work =>
-  workOf(`target ${target}`, 'bring back the receiver, or correct it in s3.notificationTargets');
+  workOf(
+    `target ${target}`,
+    'bring back the receiver, or correct the target with `pileus target set`',
+  );
 
 export class BacklogReport {
   readonly delivered: Counter<'target'>;
@@ -89,11 +92,14 @@ export class BacklogReport {
     }
   }
 
-  /** Counts an event that will not be sent. `status` names the bucket for the next minutes. */
-  lose(bucket: string, error: unknown): void {
+  /** Counts an event that will not be sent. `status` names its bucket for the next minutes. */
+  lose(bucket: string | undefined, error: unknown): void {
     this.lost.inc();
     const remedy = "check the bucket's notification rules, their targets, and the receivers";
-    const work = workOf(`events of bucket ${bucket} are lost`, remedy);
+    const work =
+      bucket === undefined
+        ? workOf('audit records of a removed target are discarded', 'read them with `pileus audit`')
+        : workOf(`events of bucket ${bucket} are lost`, remedy);
     reportFailure(this.log, { ...work, isCertain: true }, error);
   }
 }

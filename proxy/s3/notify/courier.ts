@@ -19,15 +19,24 @@ import type { S3Settings } from '../settings.ts';
 import type { BacklogReport } from './backlog-report.ts';
 import { eventDocument } from './event-document.ts';
 import type { QueueName, QueueParts } from './event-queue.ts';
-import type { Intent, Outcome, QueuedEvent, QueueEntry } from './queue-entry.ts';
+import { abandonedMs } from './held-queues.ts';
+import type { AnyEntry, Intent, Outcome, QueuedEvent, QueueEntry } from './queue-entry.ts';
 import { recoverOutcomes } from './recover-outcomes.ts';
-import { findTarget, mayUse, type Targets, unknownTarget, unlistedProject } from './targets.ts';
+import {
+  findTarget,
+  mayUse,
+  type Target,
+  type TargetDirectory,
+  targetsFor,
+  unknownTarget,
+  unlistedProject,
+} from './targets/target.ts';
 
 export interface CourierOptions {
   readonly objects: Pick<ObjectService, 'records' | 'containers' | 'objects' | 'versions'>;
-  readonly targets: Targets;
+  readonly targets: TargetDirectory;
   /** While it is closed, events stay queued as if the target were down. */
-  readonly outgoing?: OutgoingGate;
+  readonly outgoing?: OutgoingGate | undefined;
   /** Without it, a target's projects are known only by ID. */
   readonly authenticator?: Pick<Authenticator, 'findOwner'>;
   readonly settings: Pick<S3Settings, 'notificationsMax' | 'region'>;
@@ -50,6 +59,8 @@ export class Courier implements QueueParts {
   private readonly closer = new AbortController();
   /** Separate, so that a target that is down delays no other. */
   private readonly gates = new Map<string, FairGate>();
+  /** By name: since when this worker has found no such target. */
+  private readonly missingMs = new Map<string, number>();
   private sequence = 0n;
 
   constructor(options: CourierOptions, report: BacklogReport) {
@@ -65,10 +76,10 @@ export class Courier implements QueueParts {
   eventsOf(
     outcomes: readonly Outcome[],
     names: Intent['names'],
-    target: string,
+    format: Target['format'] | undefined,
     timeUs = this.clock.nowUs(),
   ): readonly QueuedEvent[] {
-    const isMinio = this.options.targets.get(target)?.format === 'minio';
+    const isMinio = format === 'minio';
     return outcomes.flatMap(({ event, ...details }) => {
       const name = names[event];
       if (name === undefined) return [];
@@ -80,33 +91,47 @@ export class Courier implements QueueParts {
   }
 
   async recover(queue: QueueName, entry: QueueEntry, intent: Intent): Promise<QueueEntry> {
+    const target = await this.findNamed(queue.target);
     // Taken first, so that a change that follows the lookup has a later sequencer.
     const timeUs = this.clock.nowUs();
     const change = { ...entry, ...intent, account: queue.account };
     const outcomes = await recoverOutcomes(this.options.objects, change);
-    const events = this.eventsOf(outcomes, intent.names, queue.target, timeUs);
+    const events = this.eventsOf(outcomes, intent.names, target?.format, timeUs);
     return { ...entry, intent: undefined, events };
   }
 
-  async send({ target: name, account }: QueueName, entry: QueueEntry): Promise<void> {
-    const { targets, settings, authenticator } = this.options;
-    const target = targets.get(name);
-    if (target === undefined) return this.report.lose(entry.bucket, unknownTarget(name));
+  async send({ target: name, account }: QueueName, entry: AnyEntry): Promise<void> {
+    const { settings, authenticator } = this.options;
+    const target = await this.findNamed(name);
+    const isAbandoned = this.noteMissing(name, target === undefined) >= abandonedMs;
+    if (target === undefined) {
+      if (!isAbandoned) throw unknownTarget(name);
+      return this.report.lose('bucket' in entry ? entry.bucket : undefined, unknownTarget(name));
+    }
     passGate(this.options.outgoing, 'send notifications');
+    const gate = this.gates.getOrInsertComputed(name, () => new FairGate(gateOptions));
+    const send = async (document: string, key?: string) => {
+      await gate.within(account, () => target.send(document, key), this.closing);
+      this.report.delivered.inc({ target: name });
+    };
+    if ('document' in entry) return await send(entry.document);
     if (!(await mayUse(target, account, authenticator))) {
       // Events of an earlier rule stay queued until the operator has decided.
       if (await this.hasRule(account, entry.bucket, target.name))
         throw unlistedProject(name, account);
       return this.report.lose(entry.bucket, unlistedProject(name, account));
     }
-    const gate = this.gates.get(name) ?? new FairGate(gateOptions);
-    this.gates.set(name, gate);
     const context = { format: target.format, account, region: settings.region };
-    for (const event of entry.events) {
-      const send = () => target.send(eventDocument(entry, event, context));
-      await gate.within(account, send, this.closing);
-      this.report.delivered.inc({ target: name });
-    }
+    for (const event of entry.events)
+      await send(eventDocument(entry, event, context), `${entry.bucket}/${entry.key}`);
+  }
+
+  /** Returns for how long the target has been missing. */
+  noteMissing(name: string, isMissing: boolean): number {
+    const nowMs = this.clock.monotonicMs();
+    if (isMissing) return nowMs - this.missingMs.getOrInsert(name, nowMs);
+    this.missingMs.delete(name);
+    return 0;
   }
 
   /** `settle` waits for the deliveries in progress. Slow ones are cut off, and stay queued. */
@@ -114,12 +139,17 @@ export class Courier implements QueueParts {
     this.closer.abort();
     const settled = settle();
     await unlessLate(this.clock, closeMs, settled);
-    await Promise.all([...this.options.targets.values()].map((target) => target.close()));
+    await this.options.targets.close();
     await settled;
   }
 
+  private async findNamed(name: string): Promise<Target | undefined> {
+    return (await targetsFor(this.options.targets, [name])).get(name);
+  }
+
   private async hasRule(account: string, bucket: string, target: string): Promise<boolean> {
-    const { objects, targets } = this.options;
+    const { objects } = this.options;
+    const targets = await this.options.targets.recent();
     try {
       const rules = documentOf(
         notificationDocument,

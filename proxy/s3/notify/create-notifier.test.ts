@@ -16,9 +16,10 @@ import { type Container, createObjectService, objectSettings, withVersioning } f
 import type { Tables } from '#quorum';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { notificationDocument } from '../config/notification.ts';
+import { fixedTargets } from '../testing/fixed-targets.ts';
 import { createNotifier } from './create-notifier.ts';
 import { BacklogFull } from './notifier.ts';
-import type { Target } from './targets.ts';
+import type { Target } from './targets/target.ts';
 
 interface Heard {
   readonly target: string;
@@ -116,7 +117,7 @@ class Worker {
       ...shared,
       objects: this.objects,
       metrics: this.metrics,
-      targets: new Map(names.map((name) => [name, this.target(name)])),
+      targets: fixedTargets(names.map((name) => this.target(name))),
       settings: { notificationsMax, region: '' },
       isMainThread: true,
     });

@@ -8,30 +8,21 @@
  *
  * An intent that a crash leaves behind is resolved by settling the object's row and reading it.
  */
-import { isFailure, randomHex, repeat, Undo } from '#common';
+import { isFailure } from '#common';
 import { type DeleteOutcome, isRefusal } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { notificationDocument } from '../config/notification.ts';
-import { BacklogReport } from './backlog-report.ts';
-import { Courier, type CourierOptions } from './courier.ts';
 import { type DeletionGroup, deliveredName, type EventName } from './event-names.ts';
 import type { EventQueue } from './event-queue.ts';
-import { HeldQueues, renewalMs } from './held-queues.ts';
 import { BacklogFull, type EventSubject, type Notifier } from './notifier.ts';
 import { type Intent, type Outcome, outcomeOf, type QueueEntry } from './queue-entry.ts';
-import { findTarget, mayUse, unknownTarget } from './targets.ts';
-
-export interface NotifierOptions extends CourierOptions {
-  /** Only the main thread adopts the queues of workers that have ended. */
-  readonly isMainThread: boolean;
-  /** While true, another API node reports the cluster's backlog. */
-  readonly isPaused?: (() => boolean) | undefined;
-}
+import { QueueWorker, type QueueWorkerOptions } from './queue-worker.ts';
+import { findTarget, mayUse, type Target, targetsFor, unknownTarget } from './targets/target.ts';
 
 /** A rule that selects some of a request's possible events. */
 interface Subscription {
   readonly rule: string;
-  readonly target: string;
+  readonly target: Target;
   readonly names: Intent['names'];
 }
 
@@ -39,6 +30,7 @@ interface StoredEntry {
   readonly queue: EventQueue;
   readonly slot: number;
   readonly entry: QueueEntry;
+  readonly target: Target;
 }
 
 interface Change<T> {
@@ -48,17 +40,15 @@ interface Change<T> {
   outcomeOf(result: T): Outcome;
 }
 
-/** Without targets, only queues of former targets can exist. */
-const withoutTargetsMs = 60_000;
 const userAgentLengthMax = 256;
 
-export function createNotifier(options: NotifierOptions): Notifier {
+export function createNotifier(options: QueueWorkerOptions): Notifier {
   const outbox = new Outbox(options);
   const hasRules = ({ container }: EventSubject) =>
     container.system[notificationDocument.field] !== undefined;
   return {
     formatOf: async (arn, account) => {
-      const target = findTarget(options.targets, arn);
+      const target = findTarget(await targetsFor(options.targets, [arn]), arn);
       const isUsable = target && (await mayUse(target, account, options.authenticator));
       return isUsable ? target.format : undefined;
     },
@@ -84,7 +74,7 @@ export function createNotifier(options: NotifierOptions): Notifier {
         : run(),
     accessed: (subject, event, info) =>
       hasRules(subject) ? outbox.access(subject, outcomeOf(event, info)) : undefined,
-    close: () => outbox.close(),
+    close: () => outbox.worker.close(),
   };
 }
 
@@ -108,30 +98,19 @@ function deletion(
 }
 
 class Outbox {
-  private readonly options: NotifierOptions;
-  private readonly report: BacklogReport;
-  private readonly courier: Courier;
-  private readonly queues: HeldQueues;
-  private readonly opened = new Undo();
-  private isWatching: boolean;
+  readonly worker: QueueWorker;
+  private readonly options: QueueWorkerOptions;
 
-  constructor(options: NotifierOptions) {
-    const { clock, log, random, targets, isMainThread } = options;
+  constructor(options: QueueWorkerOptions) {
     this.options = options;
-    this.report = new BacklogReport(options);
-    this.courier = new Courier(options, this.report);
-    this.queues = new HeldQueues(this.courier, randomHex(random, 8));
-    this.isWatching = isMainThread;
-    if (targets.size === 0 && !isMainThread) return;
-    const everyMs = targets.size === 0 ? withoutTargetsMs : renewalMs;
-    const run = () => this.maintain();
-    repeat({ name: 'notification queues', everyMs, clock, log, run }, this.opened);
+    this.worker = new QueueWorker(options);
   }
 
   async change<T>(subject: EventSubject, change: Change<T>): Promise<T> {
     const { kind } = change;
+    const subscriptions = await this.subscriptionsOf(subject, change.possible);
     const intents = await this.storeAll(
-      this.subscriptionsOf(subject, change.possible).map(({ rule, target, names }) => {
+      subscriptions.map(({ rule, target, names }) => {
         const intent = { kind, names, versionId: subject.versionId };
         const entry = { ...this.entryOf(subject, rule), intent };
         return this.store(subject, target, entry);
@@ -152,58 +131,47 @@ class Outbox {
   }
 
   async access(subject: EventSubject, outcome: Outcome): Promise<void> {
-    const queued = this.subscriptionsOf(subject, [outcome.event]).map(
-      async ({ rule, target, names }) => {
-        const events = this.courier.eventsOf([outcome], names, target);
-        const entry = { ...this.entryOf(subject, rule), events };
-        try {
-          const { queue, slot } = await this.store(subject, target, entry);
-          queue.deliver(slot, entry);
-        } catch (error) {
-          if (!isFailure(error) || error.kind === 'bug') throw error;
-          this.report.lose(subject.container.name, error);
-        }
-      },
-    );
-    await Promise.all(queued);
+    const { courier, report } = this.worker;
+    const lose = (error: unknown): never[] => {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      report.lose(subject.container.name, error);
+      return [];
+    };
+    const enqueue = async ({ rule, target, names }: Subscription) => {
+      const events = courier.eventsOf([outcome], names, target.format);
+      const entry = { ...this.entryOf(subject, rule), events };
+      const { queue, slot } = await this.store(subject, target, entry);
+      queue.deliver(slot, entry);
+    };
+    const subscriptions = await this.subscriptionsOf(subject, [outcome.event]).catch(lose);
+    await Promise.all(subscriptions.map((one) => enqueue(one).catch(lose)));
   }
 
-  async close(): Promise<void> {
-    await this.opened.run();
-    await this.courier.close(() => this.queues.stop());
-    await this.queues.release().catch((error: unknown) => {
-      if (!isFailure(error)) throw error;
-      this.options.log.warn({ err: error }, 'queued notifications wait until their lease expires');
-    });
-  }
-
-  private async maintain(): Promise<void> {
-    const { targets, isMainThread, isPaused } = this.options;
-    if (!this.isWatching && this.queues.isIdle) return;
-    await this.queues.renew();
-    if (!isMainThread) return;
-    const hasTarget = (name: string) => targets.has(name);
-    await this.queues.adopt(hasTarget);
-    const all = this.queues.summaries();
-    this.report.show(isPaused?.() === true ? [] : all, hasTarget);
-    this.isWatching = targets.size > 0 || all.length > 0;
-  }
-
-  private subscriptionsOf(
+  private async subscriptionsOf(
     { container, key }: EventSubject,
     possible: readonly EventName[],
-  ): readonly Subscription[] {
-    return (documentOf(notificationDocument, container) ?? []).flatMap((rule) => {
-      if (!key.startsWith(rule.prefix) || !key.endsWith(rule.suffix)) return [];
-      const target = findTarget(this.options.targets, rule.target);
-      const names = possible.flatMap((event) => {
-        const name = deliveredName(event, rule.events, target?.format ?? 'amazon');
+  ): Promise<readonly Subscription[]> {
+    const namesOf = (events: readonly string[], format: Target['format']) =>
+      possible.flatMap((event) => {
+        const name = deliveredName(event, events, format);
         return name === undefined ? [] : [[event, name] as const];
       });
+    const rules = (documentOf(notificationDocument, container) ?? []).filter(
+      ({ prefix, suffix, events }) =>
+        key.startsWith(prefix) &&
+        key.endsWith(suffix) &&
+        namesOf(events, 'amazon').length + namesOf(events, 'minio').length > 0,
+    );
+    if (rules.length === 0) return [];
+    const arns = rules.map(({ target }) => target);
+    const targets = await targetsFor(this.options.targets, arns);
+    return rules.flatMap((rule) => {
+      const target = findTarget(targets, rule.target);
+      const names = namesOf(rule.events, target?.format ?? 'amazon');
       if (names.length === 0) return [];
       if (target !== undefined)
-        return [{ rule: rule.id, target: target.name, names: Object.fromEntries(names) }];
-      this.report.lose(container.name, unknownTarget(rule.target));
+        return [{ rule: rule.id, target, names: Object.fromEntries(names) }];
+      this.worker.report.lose(container.name, unknownTarget(rule.target));
       return [];
     });
   }
@@ -237,38 +205,36 @@ class Outbox {
 
   private async store(
     { container: { account } }: EventSubject,
-    target: string,
+    target: Target,
     entry: QueueEntry,
   ): Promise<StoredEntry> {
-    await this.queues.cover(this.queues.queueFor({ target, account }));
-    // An empty queue may have been dropped during a long wait.
-    const queue = this.queues.queueFor({ target, account });
     const { notificationsMax } = this.options.settings;
     const isRead = entry.intent === undefined;
-    // Reads leave half of the backlog to changes, so that readers cannot block writers.
-    if (this.queues.backlogOf(queue) >= (isRead ? notificationsMax / 2 : notificationsMax)) {
-      if (!isRead) this.report.refused.inc({ target });
-      throw new BacklogFull(target);
-    }
-    const slot = queue.reserve();
-    try {
-      await queue.store(slot, entry, { frees: entry.intent?.kind === 'delete' });
-      await this.queues.cover(queue);
-    } catch (error) {
-      queue.discard(slot);
-      throw error;
-    }
-    return { queue, slot, entry };
+    const stored = await this.worker.append({ target: target.name, account }, entry, {
+      // Reads leave half of the backlog to changes, so that readers cannot block writers.
+      backlogMax: isRead ? notificationsMax / 2 : notificationsMax,
+      frees: entry.intent?.kind === 'delete',
+    });
+    if (stored !== undefined) return { ...stored, entry, target };
+    if (!isRead) this.worker.report.refused.inc({ target: target.name });
+    throw new BacklogFull(target.name);
   }
 
-  private async commit({ queue, slot, entry }: StoredEntry, outcome: Outcome): Promise<void> {
-    const events = this.courier.eventsOf([outcome], entry.intent?.names ?? {}, queue.name.target);
+  private async commit(
+    { queue, slot, entry, target }: StoredEntry,
+    outcome: Outcome,
+  ): Promise<void> {
+    const events = this.worker.courier.eventsOf(
+      [outcome],
+      entry.intent?.names ?? {},
+      target.format,
+    );
     if (events.length === 0) return queue.discard(slot);
     const committed = { ...entry, intent: undefined, events };
     try {
       // The change is made, so full devices must take this too.
       await queue.store(slot, committed, { frees: true });
-      await this.queues.cover(queue);
+      await this.worker.queues.cover(queue);
     } finally {
       queue.deliver(slot, committed);
     }

@@ -5,7 +5,7 @@ import { ownerId } from '../access/owner-id.ts';
 import { minioMetadata } from '../minio/user-metadata.ts';
 import { regionName } from '../request/region.ts';
 import type { QueuedEvent, QueueEntry } from './queue-entry.ts';
-import type { EventFormat } from './targets.ts';
+import type { EventFormat } from './targets/definition.ts';
 
 export interface EventContext {
   readonly format: EventFormat;

@@ -1,5 +1,5 @@
 /** The names of events at Amazon and in MinIO, and which of them a rule selects. */
-import type { EventFormat } from './targets.ts';
+import type { EventFormat } from './targets/definition.ts';
 
 const creations = [
   'ObjectCreated:Put',

@@ -10,7 +10,13 @@
 import { backoffMs, type Clock, messageOf, systemCodeOf, type Timer } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
 import type { RecordKey, Records } from '#objects';
-import { decodeRecord, encodeRecord, type Intent, type QueueEntry } from './queue-entry.ts';
+import {
+  type AnyEntry,
+  decodeRecord,
+  encodeRecord,
+  type Intent,
+  type QueueEntry,
+} from './queue-entry.ts';
 
 export interface QueueName {
   readonly writer: string;
@@ -29,7 +35,7 @@ export interface QueueParts {
   readonly clock: Clock;
   readonly closing: AbortSignal;
   /** Rejects unless the target has accepted all events of the entry. */
-  send(queue: QueueName, entry: QueueEntry): Promise<void>;
+  send(queue: QueueName, entry: AnyEntry): Promise<void>;
   /** Replaces the intent of an interrupted change by its events. */
   recover(queue: QueueName, entry: QueueEntry, intent: Intent): Promise<QueueEntry>;
 }
@@ -78,12 +84,12 @@ export class EventQueue {
     return this.free.pop() ?? this.size - 1;
   }
 
-  store(slot: number, entry: QueueEntry, options: { readonly frees: boolean }): Promise<void> {
+  store(slot: number, entry: AnyEntry, options: { readonly frees: boolean }): Promise<void> {
     return this.parts.records.put(this.keyOf(slot), encodeRecord(entry), options);
   }
 
   /** Without `entry`, the slot's row is read. */
-  deliver(slot: number, entry?: QueueEntry): void {
+  deliver(slot: number, entry?: AnyEntry): void {
     if (entry !== undefined && this.cached.size < cachedMax)
       this.cached.set(slot, encodeRecord(entry));
     this.untried.push(slot);
@@ -100,7 +106,7 @@ export class EventQueue {
     for (let after: { after?: string } | undefined = {}; after !== undefined;) {
       const page = await this.parts.records.list(this.keyOf(0), { ...after, limit: pageRows });
       for (const { name, text } of page.entries) {
-        const { startedUs, intent } = decodeRecord<QueueEntry>(text);
+        const { startedUs, intent } = decodeRecord<AnyEntry>(text);
         found.push({ slot: Number(name), startedUs, isIntent: intent !== undefined });
       }
       const last: string | undefined = page.entries.at(-1)?.name;
@@ -152,10 +158,11 @@ export class EventQueue {
     let text = this.cached.get(slot) ?? (await this.parts.records.find(this.keyOf(slot)));
     this.cached.delete(slot);
     if (text === undefined) return undefined;
-    let entry = decodeRecord<QueueEntry>(text);
+    let entry = decodeRecord<AnyEntry>(text);
     if (entry.intent !== undefined) {
-      entry = await this.parts.recover(this.name, entry, entry.intent);
-      if (entry.events.length === 0) return text;
+      const resolved = await this.parts.recover(this.name, entry, entry.intent);
+      if (resolved.events.length === 0) return text;
+      entry = resolved;
       // The object may be gone by the time that the target takes the event.
       const recovered = encodeRecord(entry);
       await this.replace(slot, text, recovered);

@@ -13,7 +13,7 @@
  */
 import { listAll } from '../list-records.ts';
 import { EventQueue, type QueueName, type QueueParts, type QueueSummary } from './event-queue.ts';
-import { decodeRecord, encodeRecord } from './queue-entry.ts';
+import { type AnyEntry, decodeRecord, encodeRecord } from './queue-entry.ts';
 
 export interface QueueLease {
   /** Makes each renewal differ. */
@@ -32,8 +32,8 @@ const coveredMs = 5_000;
 const expiryMs = 10_000;
 /** An empty queue stays in the lease this long, so that the next request need not wait for it. */
 const lingerMs = 30_000;
-/** How long a queue waits for a machine whose settings have its target. */
-const abandonedMs = 86_400_000;
+/** How long a queue waits for its target to be added again. */
+export const abandonedMs = 86_400_000;
 const leases = { kind: 'notification-lease', owner: '' };
 
 const backlogKey = ({ target, account }: Omit<QueueName, 'writer'>) => `${account} ${target}`;
@@ -62,8 +62,7 @@ export class HeldQueues {
     return this.own.size + this.adopted.size === 0 && !this.mayHaveLease;
   }
 
-  /** This worker's queue. Call `cover` before the first entry is stored, and after each. */
-  queueFor(name: Omit<QueueName, 'writer'>): EventQueue {
+  private queueFor(name: Omit<QueueName, 'writer'>): EventQueue {
     const key = backlogKey(name);
     const queue =
       this.own.get(key)?.queue ?? new EventQueue(this.parts, { ...name, writer: this.writer });
@@ -71,14 +70,39 @@ export class HeldQueues {
     return queue;
   }
 
+  /** Step 2: before the first entry is stored, and after each. */
   async cover(queue: EventQueue): Promise<void> {
     const renewedMs = this.renewedMs.get(queue) ?? Number.NEGATIVE_INFINITY;
     const isCovered = this.parts.clock.monotonicMs() - renewedMs < coveredMs;
     if (!isCovered || this.parts.closing.aborted) await this.sync();
   }
 
+  /**
+   * Stores an entry in this worker's queue, unless the backlog has `backlogMax`. Its slot must then
+   * be passed to `deliver` or `discard`.
+   */
+  async append(
+    name: Omit<QueueName, 'writer'>,
+    entry: AnyEntry,
+    { backlogMax, frees }: { readonly backlogMax: number; readonly frees: boolean },
+  ): Promise<{ readonly queue: EventQueue; readonly slot: number } | undefined> {
+    await this.cover(this.queueFor(name));
+    // An empty queue may have been dropped during a long wait.
+    const queue = this.queueFor(name);
+    if (this.backlogOf(queue) >= backlogMax) return undefined;
+    const slot = queue.reserve();
+    try {
+      await queue.store(slot, entry, { frees });
+      await this.cover(queue);
+    } catch (error) {
+      queue.discard(slot);
+      throw error;
+    }
+    return { queue, slot };
+  }
+
   /** The entries that the whole cluster has for the project and target of this queue. */
-  backlogOf(queue: EventQueue): number {
+  private backlogOf(queue: EventQueue): number {
     return queue.size + (this.elsewhere.get(backlogKey(queue.name)) ?? 0);
   }
 

@@ -9,7 +9,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
-import { parseTarget } from './targets.ts';
+import { parseTarget } from './targets/definition.ts';
 
 interface Delivery {
   readonly path: string | undefined;

@@ -4,7 +4,7 @@ import { retryLater } from '../reply/render-error.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 import type { AccessEvent, CreationEvent, DeletionGroup, UpdateEvent } from './event-names.ts';
-import type { EventFormat } from './targets.ts';
+import type { EventFormat } from './targets/definition.ts';
 
 /** The object of an event, and who caused it. */
 export interface EventSubject {

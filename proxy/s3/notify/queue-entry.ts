@@ -48,6 +48,18 @@ export interface QueueEntry {
   readonly events: readonly QueuedEvent[];
 }
 
+/** A record of the audit log, as the target gets it. */
+export interface AuditEntry {
+  readonly startedUs: number;
+  readonly document: string;
+  readonly intent?: undefined;
+}
+
+export type AnyEntry = QueueEntry | AuditEntry;
+
+/** In the name of a queue of audit records. No project has this account. */
+export const auditAccount = 'audit';
+
 export function outcomeOf(event: EventName, info: ObjectInfo): Outcome {
   const { size, etag, versionId, contentType, metadata } = info;
   return { event, size, etag, versionId, contentType, metadata };

@@ -7,6 +7,7 @@ import type { RowKey } from '#wire';
 import { allowHandoffs } from '../../../objects/testing/allow-handoffs.ts';
 import { TestReplicas } from '../../../quorum/testing/world.ts';
 import { notificationDocument } from '../config/notification.ts';
+import { fixedTargets } from '../testing/fixed-targets.ts';
 import { createNotifier } from './create-notifier.ts';
 
 const rule =
@@ -23,8 +24,8 @@ function startWorker(world: TestReplicas, heard: string[]) {
     ...parts,
     objects: service,
     metrics,
-    targets: new Map([
-      ['a', { name: 'a', format: 'amazon', projects: ['*'], send, close: async () => undefined }],
+    targets: fixedTargets([
+      { name: 'a', format: 'amazon', projects: ['*'], send, close: async () => undefined },
     ]),
     settings: { notificationsMax: 10, region: '' },
     isMainThread: true,

@@ -1,7 +1,7 @@
 import { Failure } from '#common';
 import { parseDate } from '#common/input/times';
 import { auditView, eventView, operationView, timeOf } from '#core/control';
-import type { Handlers } from '#core/control/calls/call-table';
+import type { CallArguments, Handlers } from '#core/control/calls/call-table';
 import type { ControlCore } from '../core.ts';
 
 const limitDefault = 100;
@@ -47,18 +47,16 @@ export function operationCalls(
       return { events: page.map(eventView), cursor };
     },
     'event-end': async () => ({ cursor: await events.end() }),
-    'audit-list': async (query) => {
-      const records = await audit.list({
-        user: query.user,
-        project: query.project,
-        resource: query.resource,
-        service: query.service,
-        action: query.action,
-        failed: query.failed,
-        sinceUs: query.since === undefined ? undefined : parseDate(query.since) * 1000,
-        limit: query.limit ?? limitDefault,
-      });
-      return records.map(auditView);
+    'audit-list': async (query) => (await audit.list(filterOf(query))).map(auditView),
+    'audit-feed-list': async ({ after, ...query }) => {
+      const { records, cursor } = await audit.follow(after, filterOf(query));
+      return { records: records.map((one) => ({ ...auditView(one), cursor: one.seq })), cursor };
     },
   };
+}
+
+function filterOf(query: CallArguments<'audit-list'>) {
+  const { user, project, resource, service, action, failed, since, limit = limitDefault } = query;
+  const sinceUs = since === undefined ? undefined : parseDate(since) * 1000;
+  return { user, project, resource, service, action, failed, sinceUs, limit };
 }

@@ -45,7 +45,7 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   ],
   'proxy/s3/iam/regions/peer-sender.ts': [ofRegions],
   'proxy/s3/iam/regions/shared-iam.ts': [ofRegions, ofRegions],
-  'proxy/s3/notify/create-notifier.ts': [storesNothing],
+  'proxy/s3/notify/queue-worker.ts': [storesNothing],
   'proxy/swift/containers/sync-job.ts': [
     { exempt: 'It sends to another cluster by real HTTP, which has no virtual time.' },
   ],

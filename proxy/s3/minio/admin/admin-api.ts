@@ -24,6 +24,7 @@ import { type Algorithm, decryptBody, encryptBody, replyAlgorithmOf } from './en
 import { groupOperations } from './groups.ts';
 import { serverOperations } from './server-info.ts';
 import { serviceAccountOperations } from './service-accounts.ts';
+import { configOperations } from './target-config.ts';
 import { userOperations } from './users.ts';
 
 export const adminOperations: AdminOperations = {
@@ -32,6 +33,7 @@ export const adminOperations: AdminOperations = {
   ...policyOperations,
   ...serviceAccountOperations,
   ...serverOperations,
+  ...configOperations,
 };
 
 export interface AdminRoute {
@@ -117,7 +119,7 @@ function operationAt(version: string, route: string): AdminOperation | Unserved 
     version === 'v3'
       ? new AdminFailure(
           'NotImplemented',
-          `MinIO's admin call ${route.slice(0, 100)} is not implemented. Pileus serves \`mc admin user\`, \`group\`, \`policy\`, \`accesskey\` and \`info\`, and \`mc quota\`; for the rest, see \`pileus --help\`.`,
+          `MinIO's admin call ${route.slice(0, 100)} is not implemented. Pileus serves \`mc admin user\`, \`group\`, \`policy\`, \`accesskey\`, \`config\` for targets, and \`info\`, and \`mc quota\`; for the rest, see \`pileus --help\`.`,
         )
       : new AdminFailure('XMinioAdminVersionMismatch', 'Use version v3 of the admin API.');
   return { name: 'MinioAdmin', failure };
@@ -185,8 +187,11 @@ async function run(
       return bucket;
     },
   };
-  const isIamChange = changes !== undefined && changes[0] !== 'bucket';
-  const answer = async (): Promise<string | undefined> => JSON.stringify(await operation.run(call));
+  const isIamChange = changes !== undefined && !['bucket', 'target'].includes(changes[0]);
+  const answer = async (): Promise<string | undefined> => {
+    const result = await operation.run(call);
+    return operation.isText ? String(result) : JSON.stringify(result);
+  };
   const cost = { workBytes: listingBytes(), bytesOf: heldBytesOf };
   const json = await (head.method === 'GET' ? buildAnswer(answer, cost) : answer()).catch(
     async (error: unknown) => {
@@ -199,7 +204,7 @@ async function run(
     await accounts.noteNumber(caller.account);
     await accounts.changed(caller.account);
   }
-  if (json === undefined) return emptyReply(status);
+  if (json === undefined) return emptyReply(status, operation.headers);
   if (encrypts !== 'response' && encrypts !== 'both') return jsonReply(200, json);
   const body = await encryptBody(Buffer.from(json), secret, random, algorithm);
   return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body };

@@ -49,11 +49,17 @@ export interface AdminOperation {
   readonly parameters: Readonly<Record<string, AdminAction | 'none'>>;
   /** Whether the call is about the caller's own user or keys, for which it needs no Allow. */
   isOwn?(call: AdminInput): boolean | Promise<boolean>;
+  /** It concerns all projects, so the caller must also administer the cloud. */
+  readonly isOfCloud?: true;
   /** The type of resource that it changes, and the parameter that names it. Absent for a read. */
   readonly changes?: readonly [type: string, parameter?: string];
   readonly encrypts?: 'request' | 'response' | 'both';
   /** Of a response without a body; 200 by default. */
   readonly status?: number;
+  /** Of a response without a body. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** `run` returns the text of the response. */
+  readonly isText?: true;
   /** Returns the JSON of the response. */
   run(call: AdminCall): Promise<unknown>;
 }

@@ -16,6 +16,7 @@ const codes = {
   XMinioAdminNoSuchUser: [404, 'missing'],
   XMinioAdminPolicyChangeAlreadyApplied: [400, 'conflict'],
   XMinioAdminVersionMismatch: [426, 'invalid'],
+  XMinioConfigError: [400, 'invalid'],
   XMinioIAMPolicyInUse: [400, 'conflict'],
   XMinioInvalidIAMCredentials: [404, 'missing'],
 } as const satisfies Readonly<Record<string, readonly [number, FailureKind]>>;

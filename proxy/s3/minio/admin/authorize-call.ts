@@ -1,11 +1,12 @@
 /** Authorizes a call of the admin API by its operation's declaration. */
 import type { AdminAction } from '../../../access/action-table.ts';
+import { isReseller } from '../../../access/caller.ts';
 import { enforce } from '../../../access/enforce.ts';
 import { groundsOf, s3Principal } from '../../access/s3-principal.ts';
 import type { Grounds } from '../../iam/sharing-records.ts';
 import type { S3Request } from '../../request/request.ts';
 import type { AdminInput, AdminOperation } from './admin-call.ts';
-import { accessDenied } from './admin-failure.ts';
+import { AdminFailure, accessDenied } from './admin-failure.ts';
 
 /** Returns what allowed the call. */
 export async function authorizeCall(
@@ -19,6 +20,10 @@ export async function authorizeCall(
     if (decision.effect !== 'allow') throw accessDenied();
     return decision;
   };
+  if (operation.isOfCloud && !isReseller(s3Principal(request).caller)) {
+    const message = 'Access Denied. This call needs the key of an administrator of the cloud.';
+    throw new AdminFailure('AccessDenied', message);
+  }
   const { action: declared, parameters } = operation;
   const action =
     typeof declared === 'string'

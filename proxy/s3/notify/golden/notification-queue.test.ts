@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { createMetrics, defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../../objects/testing/memory-cluster.ts';
+import { fixedTargets } from '../../testing/fixed-targets.ts';
 import { createNotifier } from '../create-notifier.ts';
 
 const golden: Record<string, Record<string, string>> = JSON.parse(
@@ -32,7 +33,7 @@ test('delivers the event and the intent of a released queue', async () => {
     ...parts,
     objects,
     metrics: createMetrics(),
-    targets: new Map([['hook', hook]]),
+    targets: fixedTargets([hook]),
     settings: { notificationsMax: 10, region: '' },
     isMainThread: true,
   });

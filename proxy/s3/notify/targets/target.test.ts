@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { mayUse, parseTarget } from './targets.ts';
+import { parseTarget } from './definition.ts';
+import { mayUse } from './target.ts';
 
 test("a target's project names count only in the default domain", async () => {
-  const target = parseTarget('hook=http://127.0.0.1:9/');
+  const target = parseTarget('hook=http://127.0.0.1:9/').definition;
   const isListed = (displayName: string, domainId: string) =>
     mayUse(target, 'AUTH_1', { findOwner: async ({ id }) => ({ id, displayName, domainId }) });
   expect(await isListed('admin', 'default')).toBe(true);
@@ -11,8 +12,8 @@ test("a target's project names count only in the default domain", async () => {
 });
 
 test('#projects= after other options lists projects, and leaves the token as it is', () => {
-  expect(parseTarget('hook=http://127.0.0.1:9/#token=a#b#projects=shop')).toMatchObject({
-    authorization: 'Bearer a#b',
+  expect(parseTarget('hook=http://127.0.0.1:9/#token=a#b#projects=shop').definition).toMatchObject({
+    token: 'a#b',
     projects: ['shop'],
   });
 });

@@ -1,0 +1,22 @@
+/** The targets of events, for the control plane. */
+import type { Undo } from '#common';
+import { outgoingGateOf } from '#membership/folder/restored-copy';
+import { admitsOnly, storedTargetsRelease } from '#membership/map-release';
+import type { ObjectService } from '#objects';
+import { type TargetCalls, targetCalls } from '#proxy';
+import type { ServerContext } from '../../process/context.ts';
+import type { ApiParts } from '../../workers/object-api.ts';
+
+interface Parts extends Omit<ApiParts, 'workers'> {
+  readonly objects: ObjectService;
+}
+
+export function openTargetCalls(
+  { folder, membership, salt: secret, objects }: Parts,
+  { settings, clock, random, log }: ServerContext,
+  opened: Undo,
+): TargetCalls {
+  const allReadStoredTargets = () => admitsOnly(membership.map, storedTargetsRelease);
+  const parts = { objects, secret, clock, random, log, allReadStoredTargets };
+  return targetCalls({ ...parts, settings: settings.s3, outgoing: outgoingGateOf(folder) }, opened);
+}
