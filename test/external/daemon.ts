@@ -26,7 +26,15 @@ export async function startDaemon(
   });
   await until(async () => expect(child.exitCode !== null || (await accepts(port))).toBe(true));
   expect(child.exitCode, `exit code of ${program}`).toBeNull();
-  return { freeze: () => child.kill('SIGSTOP'), thaw: () => child.kill('SIGCONT') };
+  return {
+    freeze: () => child.kill('SIGSTOP'),
+    thaw: () => child.kill('SIGCONT'),
+    stop: async (signal: NodeJS.Signals = 'SIGKILL') => {
+      child.kill(signal);
+      child.kill('SIGCONT');
+      await exited;
+    },
+  };
 }
 
 function accepts(port: number): Promise<boolean> {
