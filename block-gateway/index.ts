@@ -1,7 +1,7 @@
 /** Block volumes: the engine, the volume service and the NBD server. */
 
 export type { KeyStore } from './engine/ciphers.ts';
-export type { ClusterTraits } from './engine/head/durability.ts';
+export type { ClusterTraits } from './engine/cluster-traits.ts';
 export type { Volume } from './engine/volume.ts';
 export { createNbdServer, type NbdServer } from './nbd/server.ts';
 export { createNbdTls } from './nbd/tls.ts';

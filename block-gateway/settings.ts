@@ -1,8 +1,7 @@
 /** The settings of the block gateway. */
 
 import { declareSettings, Failure, type SettingsOf } from '#common';
-import { batchBytes } from './engine/log/log-format.ts';
-import { pageBytes, sectorBytes } from './engine/units.ts';
+import { sectorBytes } from './engine/units.ts';
 
 const kib = 1024;
 const mib = 1024 * kib;
@@ -65,21 +64,6 @@ export const blockGatewaySettings = declareSettings({
     default: 'auto',
     about:
       'Which NBD clients get a write acknowledged only when it is durable. `auto` means those that can outlive the gateway. With `never`, such a client can lose unflushed writes without an error.',
-  },
-  logFileBytes: {
-    type: 'integer',
-    default: 12 * mib,
-    min: 32 * kib,
-    max: 256 * mib,
-    about: 'Size of a write-log file; each holds the tail of one segment.',
-  },
-  logFilesMax: {
-    type: 'integer',
-    default: 64,
-    min: 2,
-    max: 65_536,
-    about:
-      'Maximum number of write-log files for all volumes. If none is free, a FLUSH waits for the segment upload.',
   },
   cacheBytes: {
     type: 'integer',
@@ -221,7 +205,7 @@ export const blockGatewaySettings = declareSettings({
     min: 1,
     max: 3_600_000,
     about:
-      'How long closing a volume waits for uploads. Data that is not uploaded by then stays in the write log.',
+      'How long closing a volume waits for uploads. Data that is not uploaded by then stays in the journal.',
   },
   importBytesMax: {
     type: 'integer',
@@ -319,15 +303,8 @@ export type BlockGatewaySettings = SettingsOf<typeof blockGatewaySettings>;
 
 /** Checks the constraints that a single setting's range cannot express. */
 export function checkGatewaySettings(settings: BlockGatewaySettings): void {
-  const { segmentBytes, logFileBytes } = settings;
-  if (segmentBytes % sectorBytes !== 0 || logFileBytes % pageBytes !== 0) {
-    const message =
-      'gateway.segmentBytes must be a multiple of 512, and gateway.logFileBytes of 4096';
-    throw new Failure('invalid', 'bad-settings', message, {
-      facts: { segmentBytes, logFileBytes },
-    });
-  }
-  if (logFileBytes >= batchBytes(1, segmentBytes)) return;
-  const message = 'A segment does not fit in a write-log file. Raise gateway.logFileBytes';
-  throw new Failure('invalid', 'bad-settings', message, { facts: { segmentBytes, logFileBytes } });
+  const { segmentBytes } = settings;
+  if (segmentBytes % sectorBytes === 0) return;
+  const message = 'gateway.segmentBytes must be a multiple of 512';
+  throw new Failure('invalid', 'bad-settings', message, { facts: { segmentBytes } });
 }

@@ -361,11 +361,8 @@ export class Failover {
   }
 
   private lossesOn(lost: readonly string[]): string[] {
-    if (lost.length === 0) return [];
-    const volumes = 'recent writes to volumes with durability local';
-    return this.member.only === 'all'
-      ? [`servers on ${lost.join(', ')}: their memory, and ${volumes}`]
-      : [`${volumes} that were open on ${lost.join(', ')}, if any`];
+    const hasServers = lost.length > 0 && this.member.only === 'all';
+    return hasServers ? [`servers on ${lost.join(', ')}: their memory`] : [];
   }
 
   private async force({ lost, damage }: Assessment): Promise<Outcome> {

@@ -103,8 +103,8 @@ function automatic(forecast: HostForecast): Consequence[] {
   if (waiting > 0)
     consequences.push(
       outage(
-        `${servers(waiting)} with HA_Enabled=False or a local volume would wait for an operator`,
-        'unset HA_Enabled, and give their volumes the durability replicated',
+        `${servers(waiting)} with HA_Enabled=False would wait for an operator`,
+        'unset HA_Enabled',
       ),
     );
   return consequences;

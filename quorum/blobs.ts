@@ -85,8 +85,17 @@ export interface BlobClasses {
  */
 export interface FencedBlobs {
   exists(id: string, fence?: Fence): Promise<boolean>;
-  /** One round trip. Records are numbered from 0, and the writer must stop after a failure. */
-  append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void>;
+  /**
+   * One round trip. Records are numbered from 0. After a failure the writer may only repeat that
+   * record. With `frees`, a full device accepts the record from its reserve.
+   */
+  append(
+    journal: string,
+    index: number,
+    record: Buffer,
+    fence: Fence,
+    frees?: boolean,
+  ): Promise<void>;
   /** The gapless prefix, with every acknowledged record and possibly an unacknowledged one. */
   readJournal(journal: string, fence: Fence): Promise<Buffer[]>;
   /** The blob IDs of that prefix, for garbage collection. */

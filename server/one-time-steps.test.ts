@@ -12,7 +12,7 @@ test('the steps are numbered without gaps, as docs/formats/README.md lists them'
   const page = fs.readFileSync(new URL('../docs/formats/README.md', import.meta.url), 'utf8');
   const listed = [...page.matchAll(/^\| (\d+) \| (.+?) \|/gm)].map(([, n, name]) => `${n} ${name}`);
   expect(oneTimeSteps.map(({ number, name }) => `${number} ${name}`)).toEqual(listed);
-  expect(oneTimeSteps.map(({ number }) => number)).toEqual(oneTimeSteps.map((_, at) => at + 1));
+  expect(oneTimeSteps.map(({ number }) => number)).toEqual(oneTimeSteps.map((_, at) => at + 2));
 });
 
 test('a failed step fails the opening of its part', async () => {

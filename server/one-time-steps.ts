@@ -19,7 +19,6 @@ interface Parts {
   readonly 'host-registry': { importHostList(): Promise<void> };
   readonly network: { prepareVipPorts(): Promise<void> };
   readonly volume: {
-    recordLocalDurability(): Promise<void>;
     readonly credentials: { recordCreators(): Promise<void> };
   };
 }
@@ -30,7 +29,7 @@ interface Context {
 }
 
 interface Step<Name extends keyof Parts> {
-  /** Counts from 1, without gaps. A new step comes last. */
+  /** Counts from 2, without gaps: step 1 is obsolete. A new step comes last. */
   readonly number: number;
   readonly name: string;
   readonly part: Name;
@@ -40,13 +39,6 @@ interface Step<Name extends keyof Parts> {
 }
 
 export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof Parts][] = [
-  {
-    number: 1,
-    name: 'Record the durability that a volume type chose',
-    part: 'volume',
-    inBackground: true,
-    run: (volumes) => volumes.recordLocalDurability(),
-  },
   {
     number: 2,
     name: 'Import the list of compute hosts',

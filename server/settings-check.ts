@@ -45,7 +45,7 @@ export async function checkSettings(
   const { settings, written } = examineFolder(folder, process.env, draft);
   const keys = Object.keys(values);
   const changes = (pattern: RegExp) => keys.some((key) => pattern.test(key));
-  if (changes(/^gateway\.(segment|logFile)Bytes$/)) checkGatewaySettings(settings.gateway);
+  if (changes(/^gateway\.segmentBytes$/)) checkGatewaySettings(settings.gateway);
   if (changes(/^compute\.cpuMode/)) checkCpuSettings(settings.compute);
   if (changes(/^swift\.pipeline$/)) checkNamePattern(settings.swift);
   if (changes(/^image\.injectProperties$/))

@@ -18,6 +18,8 @@ const renamed: readonly (readonly [section: string, former: string, present?: st
   ['cluster', 'asideMsMax', 'suspendMsMax'],
   ['network', 'tunnelCard', 'tunnelNic'],
   ['cloud', 'nativeChecksums'],
+  ['gateway', 'logFileBytes'],
+  ['gateway', 'logFilesMax'],
 ];
 
 /** True if it changed anything. Where both names are set, their values had to be equal. */

@@ -84,7 +84,7 @@ export class Closer {
         await withinDeadline(context, volumeId, (timedOut) => this.finish(timedOut));
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // Fall back to the write log, from which the next open recovers.
+      // Fall back to the journal, from which the next open recovers.
       const fields = { err: error, volumeId };
       context.log.warn(fields, 'closing a volume with segments that are not uploaded yet');
       if (queue.failure === undefined && !backlog.isPending) await this.secure();
@@ -92,7 +92,7 @@ export class Closer {
     await this.end(closed());
   }
 
-  /** It never falls back to the write log, which only the main thread can recover from. */
+  /** It never falls back to the journal, which only the main thread can recover from. */
   private async handOverOnce(): Promise<void> {
     const { context, volumeId, queue } = this.parts;
     await this.stop();
@@ -157,6 +157,7 @@ export class Closer {
     for (const part of [uploader, flusher, freer, backlog, checkpointer]) await part.idle();
     const { buffers, cache, sharedSegments } = context;
     sharedSegments.closed(volumeId, epoch);
+    flusher.release();
     queue.release();
     for (const segment of state.segments.all()) buffers.forget(segment);
     state.segments.clear((cacheId) => cache.drop(cacheId));

@@ -4,9 +4,9 @@ import type { Clock, Gate, Logger } from '#common';
 import type { Blobs, ReferenceClock, Tables } from '#quorum';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from './ciphers.ts';
-import type { ClusterTraits } from './head/durability.ts';
+import type { ClusterTraits } from './cluster-traits.ts';
 import type { OpenMarkers } from './head/open-markers.ts';
-import type { LogFilePool } from './log/log-files.ts';
+import type { OldLogs } from './log/old-logs.ts';
 import type { BlockCache } from './reading/block-cache.ts';
 import type { BlockFetcher } from './reading/block-fetcher.ts';
 import type { BufferPool } from './segments/buffers.ts';
@@ -32,7 +32,7 @@ export interface EngineContext {
   readonly boots: Gate;
   /** Limits the volumes whose cleaners move data at one time. */
   readonly batches: Gate;
-  readonly logFiles: LogFilePool;
+  readonly oldLogs: OldLogs;
   readonly openMarkers: Pick<OpenMarkers, 'volumes' | 'add' | 'remove'>;
   readonly sharedSegments: SharedSegments;
   readonly keys: KeyStore;

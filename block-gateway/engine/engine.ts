@@ -1,4 +1,4 @@
-/** Opens volumes, which share the gateway's buffers, read cache and write-log files. */
+/** Opens volumes, which share the gateway's buffers and read cache. */
 
 import { type Clock, type Disk, Gate, type KeptMemory, type Logger } from '#common';
 import { type Blobs, ReferenceClock, type Tables } from '#quorum';
@@ -6,10 +6,10 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import { checkGatewaySettings } from '../settings.ts';
 import { type KeyStore, noKeyStore } from './ciphers.ts';
 import { extentsPerTib } from './cleaning/policy.ts';
+import { type ClusterTraits, singleMachine } from './cluster-traits.ts';
 import type { EngineContext } from './context.ts';
-import { type ClusterTraits, singleMachine } from './head/durability.ts';
 import { OpenMarkers } from './head/open-markers.ts';
-import { LogFiles } from './log/log-files.ts';
+import { OldLogs } from './log/old-logs.ts';
 import type { Continuation, OpenGuard } from './log/recovery.ts';
 import { BlockCache } from './reading/block-cache.ts';
 import { BlockFetcher } from './reading/block-fetcher.ts';
@@ -28,10 +28,8 @@ export interface EngineOptions {
   /** One machine by default. */
   readonly cluster?: ClusterTraits;
   readonly disk: Disk;
-  /** The write-log folder, private to this gateway. */
+  /** Private to this gateway. */
   readonly folder: string;
-  /** The free space that the write log leaves on its disk. */
-  readonly freeBytesMin?: number;
   /** Shared memory. Without it, unflushed writes are lost when the process dies. */
   readonly memory?: KeptMemory | undefined;
   readonly clock: Clock;
@@ -81,29 +79,23 @@ const batchesAtOnce = 2;
 const recordOverhead = 1.1;
 
 /** The gateway's files, which belong to the main thread. */
-export type GatewayFiles = Pick<EngineContext, 'logFiles' | 'openMarkers'>;
+export type GatewayFiles = Pick<EngineContext, 'oldLogs' | 'openMarkers'>;
 
 export async function createEngine(options: EngineOptions): Promise<Engine> {
   const { settings, disk, folder, log } = options;
   checkGatewaySettings(settings);
-  const logFiles = await LogFiles.open({
-    disk,
-    clock: options.clock,
-    folder,
-    fileBytes: settings.logFileBytes,
-    filesMax: settings.logFilesMax,
-    freeBytesMin: options.freeBytesMin,
-    log,
-  });
+  await disk.makeDirectory(folder);
+  // A killed process may have created a marker without syncing its directory entry.
+  await disk.syncDirectory(folder);
   return engineWith(options, {
-    logFiles,
+    oldLogs: await OldLogs.open({ disk, folder, log }),
     openMarkers: await OpenMarkers.open({ disk, folder, log }),
   });
 }
 
 export function engineWith(
   options: Omit<EngineOptions, 'disk' | 'folder'>,
-  { logFiles, openMarkers }: GatewayFiles,
+  { oldLogs, openMarkers }: GatewayFiles,
 ): Engine {
   const { settings, blobs, log } = options;
   const cache = new BlockCache(settings.cacheBytes);
@@ -152,7 +144,7 @@ export function engineWith(
       prefetchedBytesMax: prefetchedWindows * Math.min(nearBytesMax, settings.readAheadBytes),
       longReadBytesMax: Math.min(longReadBytesMax, prefetchedWindows * settings.readAheadBytes),
     }),
-    logFiles,
+    oldLogs,
     openMarkers,
     sharedSegments,
     keys: options.keys ?? noKeyStore,
@@ -177,10 +169,9 @@ export function engineWith(
       context.buffers.resize(share);
       cache.resize(share * settings.cacheBytes);
     },
-    close: () => {
+    close: async () => {
       context.buffers.close();
       sharedSegments.close();
-      return logFiles.close();
     },
   };
 }

@@ -2,19 +2,15 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { advanceUntilSettled, EngineFixture, volumeId } from '../testing/engine-fixture.ts';
-import { changeHead } from './head/head-row.ts';
 
 const block = (fill: number) => Buffer.alloc(4096, fill);
-const cases = (['local', 'replicated'] as const).flatMap((durability) =>
-  Array.from({ length: 12 }, (_, turns) => ({ durability, turns })),
-);
+const cases = Array.from({ length: 12 }, (_, turns) => ({ turns }));
 
 test.each(cases)(
-  'a write $turns turns into a FLUSH survives a power loss after its own FLUSH ($durability log)',
-  async ({ durability, turns }) => {
+  'a write $turns turns into a FLUSH survives a power loss after its own FLUSH',
+  async ({ turns }) => {
     const world = new EngineFixture();
     await world.addVolume(2 ** 20);
-    await changeHead(world.store.tables, volumeId, (head) => ({ ...head, durability }));
     const volume = await (await world.engine()).open(volumeId);
     await volume.write(0, block(1), 0, 4096);
     const first = volume.flush();

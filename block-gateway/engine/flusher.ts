@@ -1,25 +1,19 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
- *   1. Each unstored segment appends its new data to its log file as one batch.
- *   2. Each batch is synced. With `replicated`, it goes to a journal on a quorum instead,
- *      unless it fills half a segment: then the segment is sealed and uploaded.
+ *   1. Each unstored segment appends its new data to its journal as one batch, on a quorum.
+ *   2. If a batch would fill half a segment, the segment is sealed and uploaded instead.
  *   3. The requests that were waiting when the round started are completed.
- * If the log cannot be written, the round seals the open segment and waits for its upload.
+ * If the journal cannot be written, the round seals the open segment and waits for its upload.
  */
 
-import { assert, Failure, isFailure } from '#common';
+import { assert, isFailure } from '#common';
 import { isFenced } from './head/head-row.ts';
-import { writeBatchSynced } from './log/batch-writer.ts';
-import {
-  type Batch,
-  batchBytes,
-  encodeBatchHeader,
-  encodeJournalRecord,
-} from './log/log-format.ts';
+import { type Batch, encodeJournalRecord } from './log/log-format.ts';
 import type { PendingSegment } from './pending-segment.ts';
 import type { SegmentCipher } from './segment-cipher.ts';
 import { viewsOf } from './segments/segment-buffer.ts';
 import type { SegmentListener } from './segments/segment-queue.ts';
+import { isDeviceFull } from './segments/store-space.ts';
 import type { UploaderOptions } from './segments/uploader.ts';
 import { sectorBytes } from './units.ts';
 
@@ -27,11 +21,13 @@ export interface FlusherOptions extends UploaderOptions {
   readonly cipher: SegmentCipher | undefined;
 }
 
+/** The journals of a thread's volumes may take this much from the reserve of full devices. */
+const reserveSegmentsMax = 8;
+
 export class Flusher implements SegmentListener {
   private readonly options: FlusherOptions;
   private round: Promise<void> | undefined;
   private next: Promise<void> | undefined;
-  private logBroken = false;
   /** The value of `queue.writes` up to which all writes are durable. */
   private safe = 0;
   /** The value that `safe` gets when the running round succeeds. */
@@ -86,7 +82,7 @@ export class Flusher implements SegmentListener {
     this.safe = Math.max(this.safe, goal);
   }
 
-  /** Falls back to uploading. On a full cluster, retries the log, which may have had no file. */
+  /** Falls back to uploading. On a full cluster, journals what was to be uploaded. */
   private async drain(): Promise<void> {
     const { queue } = this.options;
     try {
@@ -98,17 +94,15 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  /** False if some data could not be logged. `isPatient` waits for new log files. */
-  private async writeLog(isPatient: boolean): Promise<boolean> {
+  /** False if some data could not be logged. `isFull` journals long batches too. */
+  private async writeLog(isFull: boolean): Promise<boolean> {
     const dirty = this.options.queue.unstored.filter(
       ({ segment, isLogBroken, loggedEntries, entries }) =>
         !segment.durable && (isLogBroken || loggedEntries < entries.count),
     );
     const outcomes = await Promise.allSettled(
       dirty.map((pending) =>
-        !isPatient && isCheaperToUpload(pending)
-          ? this.uploaded(pending)
-          : this.writeBatch(pending, isPatient),
+        !isFull && isCheaperToUpload(pending) ? this.uploaded(pending) : this.writeBatch(pending),
       ),
     );
     let complete = true;
@@ -120,7 +114,7 @@ export class Flusher implements SegmentListener {
   }
 
   private async uploaded({ segment }: PendingSegment): Promise<boolean> {
-    await this.options.queue.durable(segment.number).catch(failReplication);
+    await this.options.queue.durable(segment.number);
     return true;
   }
 
@@ -130,29 +124,15 @@ export class Flusher implements SegmentListener {
       this.options.queue.lose(error);
       throw error;
     }
-    if (error instanceof ReplicationFailure) return false;
-    // After a failed sync the disk's content is unknown, so the log is not used again (Rebello et
-    // al., "Can Applications Recover from fsync Failures?", 2020).
-    this.logBroken = true;
-    const { context, volumeId } = this.options;
-    context.log.error(
-      { err: error, volumeId },
-      'write log failed; FLUSH now waits for segment uploads',
-    );
     return false;
   }
 
   /** False if the segment has no usable log. */
-  private async writeBatch(pending: PendingSegment, isPatient: boolean): Promise<boolean> {
-    const { context, volumeId, epoch, cipher } = this.options;
+  private async writeBatch(pending: PendingSegment): Promise<boolean> {
+    const { volumeId, epoch, cipher } = this.options;
     if (pending.isLogBroken) return false;
     pending.logging = true;
     try {
-      if (!pending.replicated) {
-        if (this.logBroken) return false;
-        pending.logFile ??= await context.logFiles.acquire(isPatient);
-        if (pending.logFile === undefined) return false;
-      }
       // Invariant: a write group is frozen before any of its segments is logged.
       assert(!pending.segment.isOverwritable, 'logged data is never overwritten in place');
       // Invariant: nothing is logged until the head names this epoch's run (`log/backlog.ts`).
@@ -186,18 +166,10 @@ export class Flusher implements SegmentListener {
         dataOffset,
         data,
       };
-      const position = pending.logPosition;
-      pending.logPosition += batchBytes(until - from, pending.usedBytes - dataOffset);
       pending.logBatches++;
       pending.loggedEntries = until;
       pending.loggedBytes = pending.usedBytes;
-      const { logFile } = pending;
-      if (logFile === undefined) await this.replicate(pending, batch);
-      else {
-        const chunks = [encodeBatchHeader(batch), ...data];
-        const isObsolete = () => pending.segment.durable;
-        await writeBatchSynced(logFile, { chunks, position, isObsolete });
-      }
+      await this.replicate(pending, batch);
       return true;
     } catch (error) {
       pending.isLogBroken = true;
@@ -208,29 +180,44 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  private async replicate({ segment }: PendingSegment, batch: Batch): Promise<void> {
-    const { blobs, log } = this.options.context;
+  /** On a full cluster a guest must still flush, or it could not delete files and trim. */
+  private async replicate(pending: PendingSegment, batch: Batch): Promise<void> {
+    const { blobs, log, storeSpace, settings } = this.options.context;
     const { volumeId, epoch, index } = batch;
+    const record = encodeJournalRecord(batch);
+    const append = (frees: boolean) =>
+      blobs.fenced.append(pending.segment.blobId, index, record, { scope: volumeId, epoch }, frees);
     try {
-      const fence = { scope: volumeId, epoch };
-      await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);
+      await append(false).catch((error: unknown) => {
+        const leftBytes = reserveSegmentsMax * settings.segmentBytes - storeSpace.journalBytes;
+        if (!isDeviceFull(error) || record.length > leftBytes) throw error;
+        storeSpace.journalBytes += record.length;
+        pending.reserveBytes += record.length;
+        return append(true);
+      });
     } catch (error) {
       log.warn({ err: error, volumeId }, 'could not replicate the write log');
-      failReplication(error);
+      throw error;
     }
+  }
+
+  /** Call when the volume has ended. Its next open journals nothing until these are stored. */
+  release(): void {
+    for (const pending of this.options.queue.unstored) this.repay(pending);
+  }
+
+  private repay(pending: PendingSegment): void {
+    this.options.context.storeSpace.journalBytes -= pending.reserveBytes;
+    pending.reserveBytes = 0;
   }
 
   onStored(pending: PendingSegment): void {
     this.releaseLog(pending);
   }
 
-  /** Releases the segment's log file or journal once it is stored. */
+  /** Releases the segment's journal once it is stored. */
   private releaseLog(pending: PendingSegment): void {
-    if (!pending.segment.durable || pending.logging) return;
-    if (pending.replicated) this.deleteBatches(pending);
-    if (pending.logFile === undefined) return;
-    this.options.context.logFiles.release(pending.logFile);
-    pending.logFile = undefined;
+    if (pending.segment.durable && !pending.logging) this.deleteBatches(pending);
   }
 
   private deleteBatches(pending: PendingSegment): void {
@@ -238,6 +225,7 @@ export class Flusher implements SegmentListener {
     const count = pending.logBatches;
     if (count === 0) return;
     pending.logBatches = 0;
+    this.repay(pending);
     const { number, blobId } = pending.segment;
     context.blobs.fenced.trim(blobId, count).catch((error: unknown) => {
       if (!isFailure(error) || error.kind === 'bug') throw error;
@@ -251,23 +239,6 @@ export class Flusher implements SegmentListener {
 }
 
 /** Journaled data is sent again with its segment. */
-function isCheaperToUpload({
-  replicated,
-  usedBytes,
-  loggedBytes,
-  capacityBytes,
-}: PendingSegment): boolean {
-  return replicated && usedBytes - loggedBytes > capacityBytes / 2;
-}
-
-function failReplication(error: unknown): never {
-  if (!isFailure(error) || error.kind === 'bug' || isFenced(error)) throw error;
-  throw new ReplicationFailure(error);
-}
-
-/** The storage nodes rejected a batch, so FLUSH waits for the segment's upload instead. */
-class ReplicationFailure extends Failure {
-  constructor(cause: Failure) {
-    super(cause.kind, cause.code, cause.message, { cause });
-  }
+function isCheaperToUpload({ usedBytes, loggedBytes, capacityBytes }: PendingSegment): boolean {
+  return usedBytes - loggedBytes > capacityBytes / 2;
 }

@@ -2,8 +2,6 @@
 
 import { assert } from '#common';
 import type { SharedRecord } from './head/shared-record.ts';
-import type { LogFile } from './log/log-files.ts';
-import { batchBytes } from './log/log-format.ts';
 import { EntryList, entriesMax } from './map/entries.ts';
 import { findColdBlocks } from './segments/compression.ts';
 import { capacityOf } from './segments/segment-buffer.ts';
@@ -13,6 +11,8 @@ import { sectorBytes } from './units.ts';
 
 /** A write may add a timestamp entry as well as its own. */
 const spareEntries = 2;
+/** Bounds the records that recovery lists and reads for one segment. */
+const journalRecordsMax = 2048;
 
 /** A segment of the previous run that a full cluster rejected under the new epoch. */
 export interface RecoveredSegment {
@@ -38,8 +38,6 @@ export class PendingSegment {
   readonly replacesBlob: boolean;
   /** The copy of the entries in shared memory, for the next process. */
   private readonly record: SharedRecord | undefined;
-  /** Its batches go to the storage nodes instead of this host's log. */
-  readonly replicated: boolean;
   /** The value of the last timestamp entry. */
   notedMs = 0;
   usedBytes: number;
@@ -52,14 +50,14 @@ export class PendingSegment {
   coldBlocks: readonly boolean[] = [];
   /** The number of later segments in the same write group. */
   together = 0;
-  logFile: LogFile | undefined;
-  logPosition = 0;
   logBatches = 0;
   loggedEntries = 0;
   loggedBytes = 0;
+  /** Its journal's part of `StoreSpace.journalBytes`. */
+  reserveBytes = 0;
   /** A batch failed. Later ones would follow a gap, so only the upload makes it durable. */
   isLogBroken = false;
-  /** A batch is being written, so the log file must not be released. */
+  /** A batch is being written, so the journal must not be deleted. */
   logging = false;
   /** Uploads whose replicas may still read the buffer. */
   uploads = 0;
@@ -79,13 +77,12 @@ export class PendingSegment {
     buffer: Buffer,
     options: {
       readonly previous: SegmentExtent;
-      readonly replicated: boolean;
       readonly record: SharedRecord | undefined;
       readonly isPooled: boolean;
       readonly recovered?: RecoveredSegment;
     },
   ) {
-    const { previous, replicated, record, isPooled, recovered } = options;
+    const { previous, record, isPooled, recovered } = options;
     this.entries = recovered?.entries ?? new EntryList();
     this.capacityBytes = capacityOf(buffer);
     this.usedBytes = recovered === undefined ? 0 : this.capacityBytes;
@@ -93,7 +90,6 @@ export class PendingSegment {
     this.isRecovered = recovered !== undefined;
     this.replacesBlob = recovered?.replacesBlob === true;
     this.record = record;
-    this.replicated = replicated;
     this.segment = segment;
     this.buffer = buffer;
     this.previous = previous;
@@ -135,15 +131,12 @@ export class PendingSegment {
     return { entries: this.entries.count, dataBytes: this.usedBytes };
   }
 
-  /** Whether another write of `bytes` fits both the buffer and the log file. */
-  fits(bytes: number, logFileBytes: number): boolean {
-    if (
-      this.usedBytes + bytes > this.capacityBytes ||
-      this.entries.count + spareEntries > entriesMax
-    )
-      return false;
-    const entries = this.entries.count + spareEntries - this.loggedEntries;
-    const data = this.usedBytes + bytes - this.loggedBytes;
-    return this.logPosition + batchBytes(entries, data) <= logFileBytes;
+  /** Whether another write of `bytes` fits both the buffer and the journal. */
+  fits(bytes: number): boolean {
+    return (
+      this.usedBytes + bytes <= this.capacityBytes &&
+      this.entries.count + spareEntries <= entriesMax &&
+      this.logBatches < journalRecordsMax
+    );
   }
 }

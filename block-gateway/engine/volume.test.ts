@@ -85,8 +85,8 @@ describe('a volume', () => {
     const volume = await (await world.engine()).open(volumeId);
     const data = pattern(1, 8192);
     await volume.write(65_536, data, 0, data.length);
-    world.store.hook = () => new Promise(() => {});
     await volume.flush();
+    expect(volume.stats().uploadedBytes).toBe(0);
     const disk = world.disk.crash(seededRandom(3));
     const store = world.store.survivors();
     const after = await (await new EngineFixture({ disk, store }).engine()).open(volumeId);
@@ -95,7 +95,7 @@ describe('a volume', () => {
     expect(seen.equals(data)).toBe(true);
   });
 
-  it('falls back to uploading when the write log is full', async () => {
+  it('needs nothing of its own disk for a flush', async () => {
     const world = new EngineFixture();
     world.disk.faults.capacityBytes = 10_000;
     await world.addVolume(mib);

@@ -10,7 +10,7 @@ import { Closer } from './closer.ts';
 import type { Cancellation, EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
-import type { Durability, VolumeHead, VolumeSpace } from './head/head.ts';
+import type { VolumeHead, VolumeSpace } from './head/head.ts';
 import { findHead } from './head/head-row.ts';
 import { HeadWriter } from './head/head-writer.ts';
 import { Lease } from './head/lease.ts';
@@ -125,7 +125,6 @@ export class Volume {
       slice: opened.slice,
       first: next,
       previous: opened.previous,
-      replicated: head.durability === 'replicated',
       timed: (head.retentionS ?? 0) > 0,
     });
     this.queue = queue;
@@ -369,13 +368,10 @@ export class Volume {
     return this.pinning.dropDrafts();
   }
 
-  /** Updates the head row. Size, QoS, retention and `durability` take effect immediately. */
-  async change(
-    change: (head: VolumeHead) => VolumeHead,
-    durability?: Durability,
-  ): Promise<VolumeHead> {
+  /** Updates the head row. Size, QoS and retention take effect immediately. */
+  async change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     const { retentionS } = this.head;
-    const head = await this.liveSettings.change(change, durability);
+    const head = await this.liveSettings.change(change);
     if (head.retentionS !== retentionS)
       for (const part of [this.freer, this.cleaner, this.releaser]) part.wake();
     return head;
@@ -384,10 +380,6 @@ export class Volume {
   /** Aborted when the volume is closed or lost, before any request fails for that reason. */
   get ended(): AbortSignal {
     return this.queue.signal;
-  }
-
-  get isReplicated(): boolean {
-    return this.queue.replicated;
   }
 
   get limits(): QosLimits {
@@ -416,7 +408,7 @@ export class Volume {
 
   /**
    * Uploads all segments, checkpoints the map and clears the holder. If neither the cluster nor the
-   * write log accepts the data, it fails and the volume stays open.
+   * journal accepts the data, it fails and the volume stays open.
    */
   close(): Promise<void> {
     return this.closer.close();

@@ -6,7 +6,7 @@ const kib = 1024;
 const settings = {
   ...smallSettings,
   segmentBytes: 64 * kib,
-  logFileBytes: 128 * kib,
+
   segmentBuffersMax: 64,
   volumeSegmentsMax: 62,
   reclaimDeadShare: 0.95,

@@ -98,7 +98,6 @@ describe('stored formats', () => {
 
   it.each([3, 4])('a write log of version %i', (version) => {
     const bytes = golden(`volume-log-${version}.bin`);
-    if (version === 3) expect(samples.log().equals(bytes)).toBe(true);
     if (version === 4) expect(samples.journal().equals(bytes)).toBe(true);
     const logged = decodeLog(bytes);
     expect(logged?.entries.count).toBe(5);
@@ -140,11 +139,12 @@ describe('stored formats', () => {
     expect(segments.get(3)).toMatchObject({ raw: true, headerBytes: 512, owner: samples.volumeId });
   });
 
-  it.each([
-    ['3', samples.journalHead],
-    ['2-local', samples.localHead],
-  ])('a head row of version %s', (version, head) => {
-    const bytes = golden(`volume-head-${version}.bin`);
+  it('a head row with durability local', () => {
+    expect(decodeHead(golden('volume-head-2-local.bin'))).toEqual(samples.localHead);
+  });
+
+  it('a head row of version 3', () => {
+    const [bytes, head] = [golden('volume-head-3.bin'), samples.journalHead];
     expect(encodeHead(head).equals(bytes)).toBe(true);
     expect(decodeHead(bytes)).toEqual(head);
     expect(JSON.parse(String(encodeHead(closedHead(head)))).version).toBe(2);

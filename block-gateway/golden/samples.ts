@@ -3,7 +3,7 @@ import { zstdCompressSync } from 'node:zlib';
 import { seededRandom } from '#common';
 import { encodeHead, type VolumeHead } from '../engine/head/head.ts';
 import { SharedRecord, sharedDataAt } from '../engine/head/shared-record.ts';
-import { type Batch, encodeBatchHeader, encodeJournalRecord } from '../engine/log/log-format.ts';
+import { type Batch, encodeJournalRecord } from '../engine/log/log-format.ts';
 import { encodeCheckpoint } from '../engine/map/checkpoint-format.ts';
 import { dataEntry, EntryList, movedEntry, timeEntry, zeroEntry } from '../engine/map/entries.ts';
 import { ExtentMap } from '../engine/map/extent-map.ts';
@@ -16,7 +16,6 @@ import {
   encodeSegmentHeader,
   splitIntoBlocks,
 } from '../engine/segments/segment-format.ts';
-import { bytesOf } from '../engine/units.ts';
 import type { BackupObject } from '../volumes/backups/version-1/chain-format.ts';
 
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
@@ -147,18 +146,6 @@ function batches(): [Batch, Batch] {
   return [one, two];
 }
 
-export function log(): Buffer {
-  const [one, two] = batches();
-  const gap = Buffer.alloc(8192 - bytesOf(one.data));
-  return Buffer.concat([
-    encodeBatchHeader(one),
-    ...one.data,
-    gap,
-    encodeBatchHeader(two),
-    ...two.data,
-  ]);
-}
-
 export const journal = (): Buffer => Buffer.concat(batches().map(encodeJournalRecord));
 
 /** The shared memory of a segment whose process was killed. */
@@ -223,4 +210,4 @@ export const journalHead: VolumeHead = {
   journal: true,
   writeBack: 'root.00112233445566778899aabbccddeeff',
 };
-export const localHead: VolumeHead = { ...head, durability: 'local', durabilityChosen: true };
+export const localHead: VolumeHead = { ...head, durability: 'local' };

@@ -46,81 +46,74 @@ describe('a frozen gateway', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it.each(['local', 'replicated'] as const)(
-    'cannot change the volume after it resumes (%s)',
-    async (durability) => {
-      const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
-      const devices = new Map(
-        [0, 1, 2, 3].map((number) => [number, createMemoryDevice()] as const),
-      );
-      const path = join(folder, 'node.sock');
-      const node = await serveDevices({
-        ...shared,
-        cluster: 'test',
-        devices,
-        address: { path },
-        tls: 'plaintext',
-        settings: { ...defaultsOf(wireSettings), ...patientSettings },
-      });
-      const cluster = createCluster({
-        ...shared,
-        ring: fixedPlacement([0, 1, 2], [3]),
-        devices,
-        salt: Buffer.alloc(16, 7),
-        coordinator: 1,
-        settings: { ...defaultsOf(clusterSettings), rowTimeoutMs: 600_000, blobTimeoutMs: 600_000 },
-        metrics: createMetrics(),
-      });
-      const volumes = await createVolumes({
-        ...shared,
-        tables: cluster.tables,
-        blobs: cluster.blobs,
-        disk: new MemoryDisk(),
-        folder: '/log',
-        settings: { ...defaultsOf(blockGatewaySettings), leaseMs },
-        metrics: createMetrics(),
-        gateway: 'gateway-2',
-      });
-      const made = await volumes.create({ name: 'v', project: 'p', sizeBytes, durability });
-      const frozen = await ChildGateway.start(folder, sizeBytes, { leaseMs }, path);
-      try {
-        const client = await Client.open(frozen.uri);
-        let flushed = 0;
-        const writing = writeAndFlush(client, () => flushed++);
-        await until(() => expect(flushed).toBeGreaterThan(20));
-        frozen.signal('SIGSTOP');
-        await volumes.detach(made.id, 'none', { force: true });
-        const { volume, release } = await volumes.open(made.id);
-        const before = Buffer.alloc(64 * 4096);
-        await volume.read(0, before.length, before, 0);
-        const mine = Buffer.alloc(4096, 'mine');
-        await volume.write(4096, mine, 0, mine.length);
-        await volume.flush();
-        frozen.signal('SIGCONT');
-        expect(await writing).toBe('refused');
-        for (const type of [command.write, command.flush, command.zero]) {
-          const length = type === command.flush ? 0 : 4096;
-          const data = type === command.write ? Buffer.alloc(length, 'late') : undefined;
-          expect(await client.call({ type, length }, data)).toBe('refused');
-        }
-        client.socket.destroy();
-        const after = Buffer.alloc(before.length);
-        await volume.read(0, after.length, after, 0);
-        mine.copy(before, 4096);
-        expect(after.equals(before)).toBe(true);
-        if (durability === 'replicated') {
-          // The new holder has every acknowledged flush.
-          const last = flushed - 1;
-          const block = after.toString('latin1', (last % 64) * 4096, (last % 64) * 4096 + 8);
-          if (last % 64 !== 1) expect(Number(block)).toBeGreaterThanOrEqual(last);
-        }
-        release();
-      } finally {
-        await frozen.kill();
-        await volumes.close();
-        await cluster.close();
-        await node.close();
+  it('cannot change the volume after it resumes', async () => {
+    const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
+    const devices = new Map([0, 1, 2, 3].map((number) => [number, createMemoryDevice()] as const));
+    const path = join(folder, 'node.sock');
+    const node = await serveDevices({
+      ...shared,
+      cluster: 'test',
+      devices,
+      address: { path },
+      tls: 'plaintext',
+      settings: { ...defaultsOf(wireSettings), ...patientSettings },
+    });
+    const cluster = createCluster({
+      ...shared,
+      ring: fixedPlacement([0, 1, 2], [3]),
+      devices,
+      salt: Buffer.alloc(16, 7),
+      coordinator: 1,
+      settings: { ...defaultsOf(clusterSettings), rowTimeoutMs: 600_000, blobTimeoutMs: 600_000 },
+      metrics: createMetrics(),
+    });
+    const volumes = await createVolumes({
+      ...shared,
+      tables: cluster.tables,
+      blobs: cluster.blobs,
+      disk: new MemoryDisk(),
+      folder: '/log',
+      settings: { ...defaultsOf(blockGatewaySettings), leaseMs },
+      metrics: createMetrics(),
+      gateway: 'gateway-2',
+    });
+    const made = await volumes.create({ name: 'v', project: 'p', sizeBytes });
+    const frozen = await ChildGateway.start(folder, sizeBytes, { leaseMs }, path);
+    try {
+      const client = await Client.open(frozen.uri);
+      let flushed = 0;
+      const writing = writeAndFlush(client, () => flushed++);
+      await until(() => expect(flushed).toBeGreaterThan(20));
+      frozen.signal('SIGSTOP');
+      await volumes.detach(made.id, 'none', { force: true });
+      const { volume, release } = await volumes.open(made.id);
+      const before = Buffer.alloc(64 * 4096);
+      await volume.read(0, before.length, before, 0);
+      const mine = Buffer.alloc(4096, 'mine');
+      await volume.write(4096, mine, 0, mine.length);
+      await volume.flush();
+      frozen.signal('SIGCONT');
+      expect(await writing).toBe('refused');
+      for (const type of [command.write, command.flush, command.zero]) {
+        const length = type === command.flush ? 0 : 4096;
+        const data = type === command.write ? Buffer.alloc(length, 'late') : undefined;
+        expect(await client.call({ type, length }, data)).toBe('refused');
       }
-    },
-  );
+      client.socket.destroy();
+      const after = Buffer.alloc(before.length);
+      await volume.read(0, after.length, after, 0);
+      mine.copy(before, 4096);
+      expect(after.equals(before)).toBe(true);
+      // The new holder has every acknowledged flush.
+      const last = flushed - 1;
+      const block = after.toString('latin1', (last % 64) * 4096, (last % 64) * 4096 + 8);
+      if (last % 64 !== 1) expect(Number(block)).toBeGreaterThanOrEqual(last);
+      release();
+    } finally {
+      await frozen.kill();
+      await volumes.close();
+      await cluster.close();
+      await node.close();
+    }
+  });
 });

@@ -24,7 +24,7 @@ describe('the NBD protocol', () => {
   beforeEach(async () => {
     world = await startNbdFixture(16 * kib * kib, {
       segmentBytes: 64 * kib,
-      logFileBytes: 128 * kib,
+
       segmentBuffersMax: 2,
       segmentBuffersKept: 1,
     });

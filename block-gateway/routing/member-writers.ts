@@ -55,10 +55,10 @@ export class MemberWriters implements WriterPolicy {
   }
 
   outlivesGateway(writer: NbdWriter): boolean {
-    const { client, volume } = writer;
+    const { client } = writer;
     if (client.host !== undefined) return !this.isWriteBack(writer);
     if (mayBeRemote(client) || client.via !== undefined) return true;
-    return volume.isReplicated && !this.mayWriteBackLocally;
+    return !this.mayWriteBackLocally;
   }
 
   /** A client that may have lost writes gets errors instead. Such a guest prevents a takeover. */
@@ -111,7 +111,7 @@ export class MemberWriters implements WriterPolicy {
     volume.ended.addEventListener('abort', () => {
       this.volumes.delete(volume);
       const resending = [...state.writers].filter((writer) => this.mayResend(writer));
-      if (volume.isReplicated) for (const writer of resending) writer.cut();
+      for (const writer of resending) writer.cut();
     });
     this.schedule();
     return state;

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createMetrics, Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import type { Durability } from '../engine/head/head.ts';
+import { changeHead } from '../engine/head/head-row.ts';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { Gateways } from '../testing/gateways.ts';
 import { volumeExports } from '../volumes/nbd-exports.ts';
@@ -13,7 +14,11 @@ import { PeerRouter } from './peer-router.ts';
 const mib = 2 ** 20;
 const block = Buffer.alloc(4096, 7);
 
-async function start(durability: Durability = 'replicated') {
+/** As release 0.7 leaves the head of a volume that it has open. */
+const setDurability = ({ store }: Gateways, id: string, durability: Durability) =>
+  changeHead(store.tables, id, (head) => ({ ...head, durability }));
+
+async function start() {
   const world = new Gateways({ ...smallSettings, idleSealMs: 3_600_000, writeBackMs: 3_600_000 });
   const [holder, other] = [(await world.start()).volumes, (await world.start()).volumes];
   const link = { isUp: true };
@@ -25,7 +30,7 @@ async function start(durability: Durability = 'replicated') {
     const others = () => [routerParts.context.gateway];
     PeerRouter.install(volumes, { others, callsOf, connect: down }, createMetrics());
   };
-  const { id } = await holder.create({ name: 'v', project: 'p', sizeBytes: mib, durability });
+  const { id } = await holder.create({ name: 'v', project: 'p', sizeBytes: mib });
   const exports = volumeExports(holder, { trustsLocalGuests: () => true });
   const cuts: string[] = [];
   const connect = async (attachment: string) => {
@@ -91,15 +96,12 @@ describe('a volume that a guest uses at another gateway', () => {
     await expect(other.delete(id, { cascade: true })).rejects.toMatchObject(inUse);
   });
 
-  it.each(['local', 'replicated'] as const)(
-    'is handed over after a detach: %s',
-    async (durability) => {
-      const { other, id, cuts, read } = await start(durability);
-      await other.detach(id, 'root');
-      expect(cuts).toEqual(['root']);
-      expect(await read()).toBe(7);
-    },
-  );
+  it('is handed over after a detach', async () => {
+    const { other, id, cuts, read } = await start();
+    await other.detach(id, 'root');
+    expect(cuts).toEqual(['root']);
+    expect(await read()).toBe(7);
+  });
 
   it('has write-back only while the guest is alone', async () => {
     const { world, other, id, guest, connect, cuts } = await start();
@@ -159,8 +161,9 @@ describe('a volume whose holder is unreachable', () => {
   });
 
   it('is refused with durability local, but can be deleted', async () => {
-    const { world, other, id, link, connect, read } = await start('local');
+    const { world, other, id, link, connect, read } = await start();
     await connect('second');
+    await setDurability(world, id, 'local');
     link.isUp = false;
     await expect(read()).rejects.toThrow(withCode('volume-holder-down', 'durability local'));
     await world.ended(other.delete(id));
@@ -173,11 +176,12 @@ describe('a volume whose holder is unreachable', () => {
   ] as const)(
     'ends the holds if a forced takeover may lose writes: %s',
     async (durability, expected) => {
-      const { world, other, id: volume, link } = await start(durability);
+      const { world, other, id: volume, link } = await start();
       await other.detach(volume, 'root');
       await other.attach({ volume, id: 'mount' });
       await world.ended(other.take({ volume, attachment: 'mount' }));
       const { exportName } = await other.credentials(volume, 'mount');
+      await setDurability(world, volume, durability);
       link.isUp = false;
       await world.ended(other.detach(volume, 'another', { force: true }));
       const client = { local: false, tls: false };

@@ -12,7 +12,6 @@ const segmentBytes = 64 * page;
 export const agingSettings: BlockGatewaySettings = {
   ...smallSettings,
   segmentBytes,
-  logFileBytes: 2 * segmentBytes,
   segmentBuffersKept: 0,
   cacheBytes: 32 * page,
   checkpointSegments: blockGatewaySettings.checkpointSegments.default,
@@ -47,6 +46,8 @@ export class AgedVolume {
       return await read(id, offset, length);
     };
     blobs.put = (chunks, options) => {
+      // Journal records are the guest's flushes, and do not depend on the engine's choices.
+      if (chunks[0]?.toString('latin1', 0, 4) === 'PVLB') return put(chunks, options);
       this.io.puts++;
       for (const chunk of chunks) this.io.putBytes += chunk.length;
       return put(chunks, options);

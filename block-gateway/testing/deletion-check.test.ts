@@ -67,7 +67,7 @@ test('the deletion of any blob that a volume, snapshot or clone reads is reporte
 test('the deletion of the journal that alone holds a flushed write is reported', async () => {
   const store = new MemoryStore();
   const volumes = await gatewayOver(store);
-  const request = { name: 'v', project: 'p', sizeBytes, durability: 'replicated' } as const;
+  const request = { name: 'v', project: 'p', sizeBytes } as const;
   const { volume, release } = await volumes.open((await volumes.create(request)).id);
   await volume.write(0, random.bytes(4096), 0, 4096);
   await volume.flush();

@@ -16,12 +16,10 @@ import type { Compress } from '../engine/segments/compression.ts';
 import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts';
 import { MemoryStore } from './memory-store.ts';
 
-/** Small segments and files, so that few writes reach every path. */
+/** Small segments, so that few writes reach every path. */
 export const smallSettings: BlockGatewaySettings = {
   ...defaultsOf(blockGatewaySettings),
   segmentBytes: 32 * 1024,
-  logFileBytes: 64 * 1024,
-  logFilesMax: 8,
   segmentBuffersMax: 6,
   segmentBuffersKept: 4,
   volumeSegmentsMax: 4,
@@ -60,7 +58,7 @@ export async function putVolume(store: MemoryStore, sizeBytes: number, id = volu
     sizeBytes,
     createdUs: 0,
     state: 'ready',
-    durability: 'local',
+    durability: 'replicated',
     epoch: 0,
     gateway: '',
     tail: [],

@@ -9,7 +9,7 @@ import {
   VirtualClock,
 } from '#common';
 import { noKeyStore } from '../engine/ciphers.ts';
-import { singleMachine } from '../engine/head/durability.ts';
+import { singleMachine } from '../engine/cluster-traits.ts';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
 import { advanceUntilSettled, compressSync } from './engine-fixture.ts';

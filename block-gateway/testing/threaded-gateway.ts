@@ -32,7 +32,6 @@ export interface Remains {
 export const smallSegments: BlockGatewaySettings = {
   ...defaultsOf(blockGatewaySettings),
   segmentBytes: 64 * 1024,
-  logFileBytes: 256 * 1024,
   segmentBuffersMax: 32,
   handshakeTimeoutMs: 600_000,
 };

@@ -34,7 +34,6 @@ const idleCloseMs = 600_000;
 const settingsFor = (unitBytes: number) => ({
   ...smallSettings,
   segmentBytes: 4 * unitBytes,
-  logFileBytes: Math.max(16_384, 8 * unitBytes),
   cacheBytes: 0,
   reclaimDeadShare: 0,
   checkpointSegments: 2,

@@ -3,7 +3,6 @@ import type { FailureKind } from '#common';
 import { callsThrough } from '#common/threads/calls-through';
 import type { ThreadCalls } from '#common/threads/thread-calls';
 import type { VolumeHead } from '../engine/head/head.ts';
-import type { LogLabel } from '../engine/log/log-format.ts';
 import type { CacheFigures } from '../engine/reading/block-cache.ts';
 import type { DetachedSocket, ExportRequest, NbdClient } from '../nbd/exports.ts';
 import type { WriterRules } from '../volumes/holder/held-volume.ts';
@@ -21,7 +20,6 @@ export interface OpenRequest {
   readonly head: Pick<VolumeHead, 'id' | 'createdUs' | 'epoch'>;
   readonly slice: number;
   readonly keys: DataKeys;
-  readonly hasSeveralMachines: boolean;
 }
 
 /** A volume's data keys, by their wrapped form. */
@@ -42,7 +40,6 @@ export interface VolumeReport {
   readonly serial: number;
   readonly head: VolumeHead;
   readonly epoch: number;
-  readonly isReplicated: boolean;
   readonly failure:
     | { readonly kind: FailureKind; readonly code: string; readonly sentence: string }
     | undefined;
@@ -93,10 +90,6 @@ export interface MainCalls {
   acquire(instance: number, connection: number): Promise<void>;
   /** A step of a group snapshot's barrier. */
   meet(meeting: number, step: 'arrive' | 'paused'): Promise<void>;
-  /** Returns the file's path. */
-  acquireLog(isPatient: boolean): Promise<string | undefined>;
-  /** With a label, the file is kept for that volume's recovery. */
-  returnLog(path: string, label: LogLabel | undefined): Promise<void>;
   removeMarker(volumeId: string): Promise<void>;
 }
 

@@ -111,51 +111,48 @@ describe('a move', () => {
     front.close();
   });
 
-  it.each(['local', 'replicated'] as const)(
-    'loses no write at a kill, and no flushed one at a power loss (%s)',
-    async (durability) => {
-      const { id, client, volume } = await connected(0, { durability });
-      const crashes: (Remains & { readonly blocks: number })[] = [];
-      let [acknowledged, flushed, steps] = [1, 0, 0];
-      const { store, disk, memory } = gateway;
-      const crash = () => {
-        const isKill = crashes.length % 2 === 0;
-        crashes.push({
-          store: store.survivors(),
-          disk: isKill ? disk.survivors() : disk.survivors().crash(seededRandom(crashes.length)),
-          memory: isKill ? memory.survivors() : new MemoryKept(),
-          blocks: isKill ? acknowledged : flushed,
-        });
+  it('loses no write at a kill, and no flushed one at a power loss', async () => {
+    const { id, client, volume } = await connected(0);
+    const crashes: (Remains & { readonly blocks: number })[] = [];
+    let [acknowledged, flushed, steps] = [1, 0, 0];
+    const { store, disk, memory } = gateway;
+    const crash = () => {
+      const isKill = crashes.length % 2 === 0;
+      crashes.push({
+        store: store.survivors(),
+        disk: isKill ? disk.survivors() : disk.survivors().crash(seededRandom(crashes.length)),
+        memory: isKill ? memory.survivors() : new MemoryKept(),
+        blocks: isKill ? acknowledged : flushed,
+      });
+    };
+    for (const thread of [1, 2, 0]) {
+      store.hook = async (operation) => {
+        if (operation !== 'stat' && ++steps % 3 === 0) crash();
       };
-      for (const thread of [1, 2, 0]) {
-        store.hook = async (operation) => {
-          if (operation !== 'stat' && ++steps % 3 === 0) crash();
-        };
-        await volume.moveTo(thread);
-        store.hook = async () => {};
-        for (const isFlushed of [true, false]) {
-          for (let left = 3; left > 0; left--) await write(client, acknowledged++);
-          if (isFlushed) await client.call({ type: command.flush });
-          if (isFlushed) flushed = acknowledged;
-          crash();
-          crash();
-        }
+      await volume.moveTo(thread);
+      store.hook = async () => {};
+      for (const isFlushed of [true, false]) {
+        for (let left = 3; left > 0; left--) await write(client, acknowledged++);
+        if (isFlushed) await client.call({ type: command.flush });
+        if (isFlushed) flushed = acknowledged;
+        crash();
+        crash();
       }
-      for (const { blocks, ...remains } of crashes) {
-        const next = await createVolumes(gatewayOn(remains));
-        const data = Buffer.alloc(blocks * blockBytes);
-        await (await next.open(id)).volume.read(0, data.length, data, 0);
-        expect(
-          data.equals(Buffer.concat(Array.from({ length: blocks }, (_, at) => blockOf(at)))),
-        ).toBe(true);
-        await next.delete(id, { force: true });
-        await next.close();
-        expect([...remains.store.contents.keys()].filter((blob) => /511ced..$/.test(blob))).toEqual(
-          [],
-        );
-      }
-    },
-  );
+    }
+    for (const { blocks, ...remains } of crashes) {
+      const next = await createVolumes(gatewayOn(remains));
+      const data = Buffer.alloc(blocks * blockBytes);
+      await (await next.open(id)).volume.read(0, data.length, data, 0);
+      expect(
+        data.equals(Buffer.concat(Array.from({ length: blocks }, (_, at) => blockOf(at)))),
+      ).toBe(true);
+      await next.delete(id, { force: true });
+      await next.close();
+      expect([...remains.store.contents.keys()].filter((blob) => /511ced..$/.test(blob))).toEqual(
+        [],
+      );
+    }
+  });
 
   it('leaves the volume in place if the cluster fails before it is closed', async () => {
     const { client, volume } = await connected(1);
@@ -275,11 +272,8 @@ describe('a volume in a worker', () => {
     await volume.moveTo(1);
   });
 
-  it('returns for a change of durability, and for a client that does not use NBD', async () => {
+  it('returns for a client that does not use NBD', async () => {
     const { id, volume } = await connected(1);
-    await gateway.volumes.change(id, { durability: 'replicated' });
-    expect([volume.thread, volume.isReplicated]).toEqual([0, true]);
-    await volume.moveTo(2);
     const opened = await gateway.volumes.open(id);
     await opened.volume.write(0, blockOf(9), 0, blockBytes);
     await expect(volume.moveTo(1)).rejects.toMatchObject({ code: 'volume-not-moved' });
@@ -299,7 +293,7 @@ describe('a volume in a worker', () => {
   }
 
   it('gives write-through to its clients when its machine becomes a member', async () => {
-    const { client, volume } = await connected(1, { durability: 'replicated' });
+    const { client, volume } = await connected(1);
     const router = PeerRouter.install(gateway.volumes, noPeers, gateway.metrics);
     await volume.flush();
     const { flushRounds: before } = await volume.stats();
@@ -310,7 +304,7 @@ describe('a volume in a worker', () => {
 
   it('keeps write-back on a sole member, and flushes when another one joins', async () => {
     const router = memberBeside(0);
-    const { client, volume } = await connected(1, { durability: 'replicated' });
+    const { client, volume } = await connected(1);
     await volume.flush();
     const { flushRounds: before } = await volume.stats();
     const rounds = async () => (await volume.stats()).flushRounds - before;
@@ -329,7 +323,7 @@ describe('a volume in a worker', () => {
     [1, 1, 'closed'],
   ])('is taken over in thread %i beside %i members: a flush is %s', async (thread, others, end) => {
     const router = memberBeside(others);
-    const { id, client, volume } = await connected(thread, { durability: 'replicated' });
+    const { id, client, volume } = await connected(thread);
     await volume.flush();
     await write(client, 1);
     await raiseEpoch(gateway.store, id, (head) => ({ ...head, gateway: noHolder }));
@@ -364,7 +358,7 @@ describe('a volume in a worker', () => {
   it('gives write-through on a sole member whose memory ends with its container', async () => {
     gateway.memory.outlivesProcess = false;
     const router = memberBeside(0);
-    const { client, volume } = await connected(1, { durability: 'replicated' });
+    const { client, volume } = await connected(1);
     await volume.flush();
     const { flushRounds: before } = await volume.stats();
     await write(client, 1);

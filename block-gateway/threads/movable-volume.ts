@@ -16,7 +16,7 @@ import { type Failure, Gate, isFailure, retry, unlessLate } from '#common';
 import { closeSocket } from '#common/threads/socket-handover';
 import { isHandedOver } from '../engine/closer.ts';
 import type { Engine } from '../engine/engine.ts';
-import type { Durability, VolumeHead } from '../engine/head/head.ts';
+import type { VolumeHead } from '../engine/head/head.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import type { PinRequest } from '../engine/points/pinning.ts';
 import { closed } from '../engine/segments/segments.ts';
@@ -92,10 +92,6 @@ export class MovableVolume implements Movable {
     return this.current.sizeBytes;
   }
 
-  get isReplicated(): boolean {
-    return this.current.isReplicated;
-  }
-
   get lease(): Movable['lease'] {
     return this.current.lease;
   }
@@ -135,20 +131,8 @@ export class MovableVolume implements Movable {
     if (this.current instanceof RemoteVolume) await this.current.refresh();
   }
 
-  /** The durability decides about write-through, which must change in the same step. */
-  async change(
-    change: (head: VolumeHead) => VolumeHead,
-    durability?: Durability,
-  ): Promise<VolumeHead> {
-    for (;;) {
-      const changed = await this.call(async () =>
-        this.current instanceof RemoteVolume && durability !== undefined
-          ? undefined
-          : await this.current.change(change, durability),
-      );
-      if (changed !== undefined) return changed;
-      await this.recall();
-    }
+  change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
+    return this.call(() => this.current.change(change));
   }
 
   async recall(): Promise<Volume> {

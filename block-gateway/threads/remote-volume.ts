@@ -67,10 +67,6 @@ export class RemoteVolume implements VolumeControl {
     return this.head.sizeBytes;
   }
 
-  get isReplicated(): boolean {
-    return this.report.isReplicated;
-  }
-
   get ended(): AbortSignal {
     return this.ending.signal;
   }

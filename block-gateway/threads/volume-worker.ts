@@ -2,8 +2,8 @@
 import { assert, type Disk, type KeptMemory } from '#common';
 import type { ThreadCalls } from '#common/threads/thread-calls';
 import { type Engine, type EngineOptions, engineWith } from '../engine/engine.ts';
+import { OldLogs } from '../engine/log/old-logs.ts';
 import { IoBuffers } from '../nbd/reply-writer.ts';
-import { BorrowedLogs } from './borrowed-logs.ts';
 import {
   applyCall,
   callsOf,
@@ -39,7 +39,6 @@ class VolumeWorker implements WorkerCalls {
   private readonly volumes = new Map<number, WorkerVolume>();
   private readonly calls = new Set<unknown>();
   private running: { readonly engine: Engine; readonly buffers: IoBuffers } | undefined;
-  private hasSeveralMachines = false;
 
   constructor(parts: VolumeWorkerParts) {
     this.parts = parts;
@@ -54,10 +53,9 @@ class VolumeWorker implements WorkerCalls {
         ...setup,
         thread: parts.threads,
         memory: parts.joinMemory(memory),
-        cluster: { hasSeveralMachines: () => this.hasSeveralMachines },
       },
       {
-        logFiles: new BorrowedLogs({ ...parts, main, fileBytes: parts.settings.logFileBytes }),
+        oldLogs: new OldLogs({ ...parts, folder: '' }),
         // The main thread has added the marker when it opened the volume.
         openMarkers: { volumes: [], add: async () => {}, remove: (id) => main.removeMarker(id) },
       },
@@ -79,7 +77,6 @@ class VolumeWorker implements WorkerCalls {
     const { main, running } = this;
     assert(running !== undefined, 'a worker is started before it opens a volume');
     const { engine, buffers } = running;
-    this.hasSeveralMachines = request.hasSeveralMachines;
     const onChange = () => void main.changed(request.instance);
     const acquire = (connection: number) => main.acquire(request.instance, connection);
     const parts = { context: engine.context, buffers, main, onChange, acquire };

@@ -6,7 +6,6 @@ import type { VolumeHead } from '../engine/head/head.ts';
 import type { BarrierParticipant } from '../engine/points/group-barrier.ts';
 import type { CacheFigures } from '../engine/reading/block-cache.ts';
 import { closed } from '../engine/segments/segments.ts';
-import { lendLogs } from './borrowed-logs.ts';
 import {
   callsOf,
   type DataKeys,
@@ -54,9 +53,8 @@ export class WorkerEngines {
     this.workers = workers;
     this.engine = engine;
     this.setup = setup;
-    const { logFiles, openMarkers } = engine.context;
+    const { openMarkers } = engine.context;
     offerCalls<MainCalls>(workers.threads, {
-      ...lendLogs(logFiles),
       removeMarker: (volumeId) => openMarkers.remove(volumeId),
       changed: async (instance) => await this.owners.get(instance)?.owner.poll(),
       acquire: (instance, connection) =>
@@ -112,7 +110,6 @@ export class WorkerEngines {
       head: { id, createdUs, epoch },
       keys,
       slice: number,
-      hasSeveralMachines: this.engine.context.cluster.hasSeveralMachines(),
     });
     const withMeeting = <T>(meeting: BarrierParticipant, pin: (at: number) => Promise<T>) => {
       const at = ++this.lastNumber;

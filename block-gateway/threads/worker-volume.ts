@@ -65,7 +65,7 @@ export class WorkerVolume {
       if (volume.failed !== undefined && isHandedOver(volume.failed)) return;
       // As in `MemberWriters`: the clients resend their requests to the next holder.
       for (const [id, { connection }] of this.served)
-        if (volume.isReplicated && this.rulesOf(id).mayResend) connection.destroy();
+        if (this.rulesOf(id).mayResend) connection.destroy();
       parts.onChange();
     });
   }
@@ -77,10 +77,10 @@ export class WorkerVolume {
   }
 
   report(): VolumeReport {
-    const { head, epoch, isReplicated, failed } = this.volume;
+    const { head, epoch, failed } = this.volume;
     const failure = failed && { kind: failed.kind, code: failed.code, sentence: failed.sentence };
     const connections = [...this.served].map(([id, served]) => reportOf(id, served));
-    return { serial: ++this.reportSerial, head, epoch, isReplicated, failure, connections };
+    return { serial: ++this.reportSerial, head, epoch, failure, connections };
   }
 
   /** For its report alone. */
@@ -170,7 +170,7 @@ export class WorkerVolume {
   async handOver(isRequired: boolean): Promise<(readonly [number, DetachedSocket])[]> {
     const connections = [...this.served.values()].map(({ connection }) => connection);
     await handOver({ context: this.parts.context, volume: this.volume, connections, isRequired });
-    await this.leave();
+    this.hasLeft = true;
     return [...this.served].flatMap(([id, { connection }]) => {
       const socket = connection.detach();
       if (socket === undefined) connection.destroy();
@@ -181,15 +181,9 @@ export class WorkerVolume {
   async close(how: 'close' | 'discard'): Promise<void> {
     for (const { connection } of this.served.values()) connection.destroy();
     await this.volume[how]();
-    await this.leave();
+    this.hasLeft = true;
     // One may have arrived meanwhile.
     for (const { connection } of this.served.values()) connection.destroy();
-  }
-
-  /** The next open must find the write-log files that this volume has claimed. */
-  private async leave(): Promise<void> {
-    await this.parts.context.logFiles.close();
-    this.hasLeft = true;
   }
 
   private rulesOf(id: number): WriterRules {

@@ -32,7 +32,7 @@ describe('the boot set', () => {
       settings: {
         ...smallSettings,
         segmentBytes: 8 * lineBytes,
-        logFileBytes: 16 * lineBytes,
+
         cacheBytes: 128 * lineBytes,
         readAheadBytes: 0,
         bootSetBytes: 40 * lineBytes,

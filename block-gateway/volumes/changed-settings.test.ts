@@ -1,4 +1,4 @@
-/** The retention and durability in the head must match those of the open volume. */
+/** The retention in the head must match those of the open volume. */
 import { expect, it } from 'vitest';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { type FreezingGateway, Gateways } from '../testing/gateways.ts';
@@ -81,10 +81,10 @@ type Scene = Awaited<ReturnType<typeof sceneOf>>;
 
 const steps = (count: number) => Array.from({ length: count }, (_, at) => at + 1);
 
-/** Enables retention and replication, retrying if needed, and reads without the write log. */
+/** Enables retention, retrying if needed, and reads at another gateway. */
 async function keptAfterChange(scene: Scene, beside?: Promise<unknown>) {
   const { gateways, gateway, volumes, write, read } = scene;
-  const terms = { retentionS: 3600, durability: 'replicated' } as const;
+  const terms = { retentionS: 3600 } as const;
   await gateways.ended(Promise.all([beside, bestEffort(() => volumes.change(id, terms))]));
   gateway.failIn(0);
   if ((await volumes.get(id)).retentionS === 0) await gateways.ended(volumes.change(id, terms));
@@ -125,7 +125,7 @@ it.each(steps(6))(
   },
 );
 
-it.each<ChangeVolume>([{ retentionS: 60 }, { durability: 'replicated' }])(
+it.each<ChangeVolume>([{ retentionS: 60 }])(
   '%o is refused while another gateway has the volume open',
   async (terms) => {
     const { gateways, volumes } = await sceneOf();
@@ -135,7 +135,7 @@ it.each<ChangeVolume>([{ retentionS: 60 }, { durability: 'replicated' }])(
     await expect(other.volumes.change(id, terms)).rejects.toMatchObject({
       code: 'volume-open-elsewhere',
     });
-    const same = { name: 'new', retentionS: 0, durability: 'local' } as const;
+    const same = { name: 'new', retentionS: 0 } as const;
     expect(await other.volumes.change(id, same)).toMatchObject(same);
   },
 );

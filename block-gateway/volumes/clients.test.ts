@@ -287,7 +287,6 @@ for at in range(100): h.pread(4096, at * 4096)`;
       project: 'p',
       sizeBytes: 16 * mib,
       encryption: { keyId: 'k', cipher: 'aes-256-xts' },
-      durability: 'replicated',
     });
     const write = `
 h = nbd.NBD(); h.connect_uri(sys.argv[1]); h.pwrite(b"plainly!" * 131072, 0); h.flush()`;

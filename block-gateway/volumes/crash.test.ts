@@ -205,7 +205,7 @@ class Family {
   }
 }
 
-async function lives(seed: number, durability: 'local' | 'replicated'): Promise<void> {
+async function lives(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const family = new Family(random);
   let world = new EngineFixture();
@@ -214,7 +214,6 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
     name: 'first',
     project: 'p',
     sizeBytes,
-    durability,
     retentionS: seed % 2 === 0 ? 0 : 60,
   });
   family.add(made.id, Buffer.alloc(sizeBytes));
@@ -248,6 +247,6 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
 
 describe('volumes and their clones after power losses', () => {
   it.each([6, 16, 26, 115])('keep every acknowledged operation (seed %i)', async (seed) => {
-    await lives(seed, seed % 4 < 2 ? 'local' : 'replicated');
+    await lives(seed);
   });
 });

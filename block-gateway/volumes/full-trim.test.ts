@@ -25,7 +25,7 @@ const settings = {
   ...smallSettings,
   segmentBuffersMax: 12,
   volumeSegmentsMax: 12,
-  logFilesMax: 16,
+
   checkpointSegments: 64,
 };
 const storeFull = { kind: 'busy', code: 'store-full' };
@@ -53,6 +53,11 @@ class Cloud {
     return this.capacityBytes - this.usedBytes;
   }
 
+  get journalBytes(): number {
+    const isRecord = (blob: Buffer) => blob.toString('latin1', 0, 4) === 'PVLB';
+    return Buffer.concat([...this.store.contents.values()].filter(isRecord)).length;
+  }
+
   fill(freeBytes = 0): void {
     this.capacityBytes = this.usedBytes + freeBytes;
   }
@@ -78,7 +83,8 @@ class Cloud {
       ...inner,
       fenced: {
         ...inner.fenced,
-        append: (...call) => admit(call[2].length).then(() => inner.fenced.append(...call)),
+        append: (...call) =>
+          admit(call[2].length, call[4]).then(() => inner.fenced.append(...call)),
       },
       put: async (chunks, options) => {
         await admit(Buffer.concat(chunks).length, options?.frees).catch((error: unknown) => {
@@ -177,7 +183,6 @@ interface Guest {
 const kinds: Record<string, (cloud: Cloud) => Promise<string>> = {
   plain: (cloud) => cloud.stored(64),
   encrypted: (cloud) => cloud.stored(64, { encryption: { keyId: 'key', cipher: 'aes-256-xts' } }),
-  replicated: (cloud) => cloud.stored(64, { durability: 'replicated' }),
   cloned: async (cloud) => cloud.stored(64, { from: { volume: await cloud.stored(80) } }),
 };
 
@@ -224,7 +229,7 @@ describe.each(Object.entries(kinds))('a %s volume on a full cluster', (kind, mak
     for (const again of [how, how]) {
       await cloud.restart(again);
       await cloud.visit(id);
-      expect(cloud.freeBytes).toBe(0);
+      expect(cloud.freeBytes + cloud.journalBytes).toBe(0);
     }
     await cloud.visit(id, async (disk) => {
       await expect(disk.write(0, 1)).rejects.toMatchObject(storeFull);
@@ -280,18 +285,35 @@ it('uploads recovered writes automatically when there is space again', async () 
   await cloud.visit(id);
 });
 
-it('never lets writes use the reserve, despite reconnects and small trims', async () => {
+it('lets journals take eight segments from the reserve, and again once those are stored', async () => {
+  const cloud = await new Cloud().start();
+  await cloud.visit(await cloud.stored(8), async (disk) => {
+    for (const first of [8, 64]) {
+      cloud.fill();
+      await disk.write(first, 7 * segmentBlocks);
+      await disk.flush();
+      await disk.write(first + 32, 2 * segmentBlocks);
+      await expect(disk.flush()).rejects.toMatchObject(storeFull);
+      expect(-cloud.freeBytes).toBeLessThanOrEqual(8 * settings.segmentBytes);
+      cloud.fill(2 ** 30);
+      await cloud.pass(40);
+      expect(cloud.journalBytes).toBe(0);
+    }
+  });
+});
+
+it('never lets segments use the reserve, despite reconnects and small trims', async () => {
   const cloud = await new Cloud().start();
   const id = await cloud.stored(8);
   cloud.fill();
   for (let round = 1; round <= 4; round++) {
     await cloud.visit(id, async (disk) => {
-      await disk.write(round * 8, 8);
+      await disk.write(round * 8, 7);
       await disk.trim(round, 1);
       await disk.flush();
     });
     await cloud.pass(45);
-    expect(cloud.freeBytes).toBe(0);
+    expect(cloud.freeBytes + cloud.journalBytes).toBe(0);
   }
 });
 

@@ -1,6 +1,7 @@
 /**
- * The volumes whose local write log was lost, and with it their last flushed writes. The record is
- * in the storage, and stays until the operator accepts the loss or the content is deleted.
+ * The volumes whose write log of a release up to 0.7 was lost, and with it their last flushed
+ * writes. The record is in the storage, and stays until the operator accepts the loss or the
+ * content is deleted.
  */
 import { Type } from 'typebox';
 import type { Tables } from '#quorum';
@@ -23,12 +24,12 @@ const schema = Type.Object({ foundUs: Type.Number() });
 
 /** Only for a volume that is not open. Its marker was synced before the head named this gateway. */
 export function hasLostLog(context: EngineContext, head: VolumeHead): boolean {
-  const { gateway, openMarkers, logFiles, sharedSegments } = context;
+  const { gateway, openMarkers, oldLogs, sharedSegments } = context;
   if (head.durability !== 'local' || head.gateway !== gateway) return false;
   const hex = volumeIdBytes(head.id).toString('hex');
   return (
     !openMarkers.volumes.includes(head.id) &&
-    ![...logFiles.claimants(), ...sharedSegments.claimants()].includes(hex)
+    ![...oldLogs.claimants(), ...sharedSegments.claimants()].includes(hex)
   );
 }
 

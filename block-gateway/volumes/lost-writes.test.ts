@@ -7,6 +7,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { changeHead } from '../engine/head/head-row.ts';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { createVolumes } from './volumes.ts';
@@ -57,8 +58,10 @@ test.each([
       });
     const disk = new MemoryDisk();
     const killed = await start(disk);
-    const { id } = await killed.create({ name: 'db', project: 'p', sizeBytes: 4096, durability });
+    const { id } = await killed.create({ name: 'db', project: 'p', sizeBytes: 4096 });
     await killed.open(id);
+    // As release 0.7 leaves the head.
+    await changeHead(tables, id, (head) => ({ ...head, durability }));
     await (await start(which === 'another' ? new MemoryDisk() : disk)).closeIfLeft(id);
     const { lostLogs } = await start(new MemoryDisk());
     expect(await lostLogs.list()).toMatchObject(isLost ? [{ volumeId: id, name: 'db' }] : []);

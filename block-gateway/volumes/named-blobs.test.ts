@@ -1,6 +1,6 @@
 /** The blobs that a head names, for garbage collection and for deletion. Rows are made by hand. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Failure, MemoryDisk } from '#common';
+import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { headerCrc } from '../engine/encoding.ts';
 import { type CheckpointRef, encodeHead, headRef, type VolumeHead } from '../engine/head/head.ts';
@@ -248,17 +248,11 @@ describe('deletion', () => {
   const downFrom = (last: number) => Array.from({ length: last }, (_, at) => last - at);
 
   test('spares a new volume with the same ID, and one that has pins', async () => {
-    const { setHead, setPin, deleted, run, context } = await deleter();
+    const { setHead, setPin, deleted, run } = await deleter();
     await setHead(closed(1));
     await expect(run(5)).rejects.toThrow(withCode('volume-missing'));
     await setPin('p', {});
-    const file = await new MemoryDisk().open('/log', 'create');
-    for (const number of [1, 2])
-      context.logFiles.claim(
-        { file, label: undefined },
-        { volume: volumeId.replaceAll('-', ''), number, epoch: 1 },
-      );
-    expect([await run(), deleted, context.logFiles.claimants().size]).toEqual([false, [], 0]);
+    expect([await run(), deleted]).toEqual([false, []]);
   });
 
   test("takes its own segments and then its own checkpoints, and nothing of its parent's", async () => {

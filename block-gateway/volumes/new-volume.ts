@@ -27,7 +27,7 @@ export interface NewHeadParts {
 
 export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   const { request, sizeBytes, nowUs, clock, random, keys, source } = parts;
-  const { name, project, from, sealed, qos, retentionS, durability, contentOf } = request;
+  const { name, project, from, sealed, qos, retentionS, contentOf } = request;
   checkVolumeRequest(request);
   const id = request.id ?? randomUuid(random);
   const filled = from !== undefined && 'stream' in from;
@@ -51,8 +51,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
     sizeBytes,
     createdUs: nowUs,
     state: filled ? 'creating' : 'ready',
-    durability: durability ?? 'local',
-    ...(durability === undefined ? {} : { durabilityChosen: true }),
+    durability: 'replicated',
     ...(sealed === true ? { sealed } : {}),
     ...(request.disks === 'hdd' ? { disks: 'hdd' } : {}),
     ...(qos === undefined ? {} : { qos }),
@@ -121,11 +120,12 @@ export function changedHead(
 ): VolumeHead {
   const { sealed, disks, ...changed } = { ...present, ...change };
   const begins = (present.retentionS ?? 0) === 0 && (changed.retentionS ?? 0) > 0;
-  // Another holder would continue without timestamps, or with its old durability.
-  if (begins || changed.durability !== present.durability) checkNotOpenElsewhere(present, gateway);
+  // Another holder would continue without timestamps.
+  if (begins) checkNotOpenElsewhere(present, gateway);
   return {
     ...changed,
-    ...(change.durability === undefined ? {} : { durabilityChosen: true }),
+    // Only a recovery changes it. Both names of a request mean the journal.
+    durability: present.durability,
     ...((sealed ?? present.sealed) === true ? { sealed: true } : {}),
     ...(disks === 'hdd' ? { disks } : {}),
     ...(begins ? { keptSinceUs: clock.latestUs() } : {}),

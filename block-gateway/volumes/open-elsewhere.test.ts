@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { changeHead } from '../engine/head/head-row.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -67,8 +68,7 @@ describe('a volume that another gateway has open', () => {
     return seen;
   }
 
-  it("keeps the holder's unflushed writes, also with durability `replicated`", async () => {
-    await first.change(id, { durability: 'replicated' });
+  it("keeps the holder's unflushed writes", async () => {
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 7), 0, bytes);
     release();
@@ -94,15 +94,20 @@ describe('a volume that another gateway has open', () => {
 
   it('opens at the next try if a recovered segment becomes unreachable', async () => {
     const { volume } = await first.open(id);
-    await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
-    await during(volume.flush());
+    const journaled = new Map<string, Buffer>();
+    for (let at = 0; at < bytes; at += 4096) {
+      await volume.write(at, Buffer.alloc(4096, 0x11), 0, 4096);
+      await during(volume.flush());
+      for (const [blob, content] of store.contents)
+        if (content.toString('latin1', 0, 4) === 'PVLB') journaled.set(blob, content);
+    }
     const logged = disk.survivors();
     await during(volume.settle());
     const again = await begin('one', logged);
     // As if the only device with the segments failed after their headers were read.
     const { read } = store.blobs;
     store.blobs.read = (blob, offset, length) => {
-      if (offset > 0) store.contents.clear();
+      if (offset > 0) store.contents = new Map(journaled);
       return read(blob, offset, length);
     };
     await expect(during(again.open(id))).rejects.toMatchObject({ kind: 'unreachable' });
@@ -117,9 +122,10 @@ describe('a volume that another gateway has open', () => {
     expect((await content(second)).equals(Buffer.alloc(bytes))).toBe(true);
   });
 
-  it('cannot be opened or changed while in use, except by force', async () => {
+  it('cannot be opened or changed while it may have a local log, except by force', async () => {
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
+    await changeHead(store.tables, id, (head) => ({ ...head, durability: 'local' }));
     const refusal = { kind: 'conflict', code: 'volume-open-elsewhere' };
     await expect(during(second.open(id))).rejects.toMatchObject(refusal);
     await expect(during(second.change(id, { sealed: true }))).rejects.toMatchObject(refusal);

@@ -115,9 +115,7 @@ class Story {
   }
 
   private async make(): Promise<void> {
-    const { random } = this;
-    const durability = random.below(2) === 0 ? 'local' : 'replicated';
-    const request = { name: 'v', project: 'p', sizeBytes, durability, retentionS: 1000 } as const;
+    const request = { name: 'v', project: 'p', sizeBytes, retentionS: 1000 } as const;
     const { id } = await this.open.create(request);
     this.known.push({
       id,

@@ -66,7 +66,6 @@ export interface CreateVolume {
   readonly from?: VolumeSource;
   /** Permanently read-only, as for an image. Its clones are writable. */
   readonly sealed?: boolean;
-  readonly durability?: Durability;
   readonly disks?: 'ssd' | 'hdd';
   readonly qos?: VolumeQos;
   readonly encryption?: VolumeEncryption;
@@ -82,9 +81,8 @@ export interface VolumeInfo extends IndexEntry {
   readonly sealed: boolean;
   /** New NBD connections are read-only. */
   readonly mirror?: boolean;
+  /** `local` only while a release up to 0.7 has the volume open, or has left it open. */
   readonly durability: Durability;
-  /** Absent when the durability is the cluster's default. */
-  readonly durabilityChosen?: boolean;
   readonly qos: VolumeQos;
   readonly retentionS: number;
   readonly encryption?: VolumeEncryption;
@@ -224,10 +222,7 @@ export interface OpenPoint {
 }
 
 export type ChangeVolume = Partial<
-  Pick<
-    CreateVolume,
-    'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'disks' | 'sealed'
-  > &
+  Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'disks' | 'sealed'> &
     Pick<VolumeInfo, 'mirror'> &
     Pick<VolumeHead, 'keptSinceUs'>
 >;

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '#common';
 import { changeHead } from '../engine/head/head-row.ts';
-import { LogFiles } from '../engine/log/log-files.ts';
+import { crashedRelease } from '../testing/crashed-release.ts';
 import { EngineFixture, volumeId } from '../testing/engine-fixture.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
 
@@ -16,31 +15,20 @@ describe('log files and memory after a crash', () => {
     const volume = await (await world.engine()).open(volumeId);
     await volume.write(0, Buffer.alloc(4096, 1), 0, 4096);
     await volume.flush();
-    const disk = world.disk.crash(seededRandom(1));
+    const { disk } = await crashedRelease('local');
     const { tables } = world.store;
     if (then === 'elsewhere') {
       await changeHead(tables, volumeId, (head) => ({ ...head, tail: [{ epoch: 2, first: 1 }] }));
     }
     if (then === 'delete')
       await changeHead(tables, volumeId, (head) => ({ ...head, state: 'deleting' }));
-    const { settings, log } = world;
-    const logFiles = await LogFiles.open({
-      disk,
-      clock: world.clock,
-      folder: '/log',
-      fileBytes: settings.logFileBytes,
-      filesMax: settings.logFilesMax,
-      log,
-    });
-    expect(logFiles.claimants().size).toBe(1);
-    const engine = await new EngineFixture({
-      store: world.store,
-      memory: world.memory.survivors(),
-    }).engine();
-    const memory = engine.context.sharedSegments;
-    expect(memory.claimants().size).toBe(1);
-    await releaseStaleLogs({ tables, logFiles, sharedSegments: memory, log });
-    expect(memory.claimants().size).toBe(kept);
-    expect(logFiles.claimants().size).toBe(kept);
+    const memory = world.memory.survivors();
+    const { context } = await new EngineFixture({ store: world.store, disk, memory }).engine();
+    const claims = () =>
+      [context.oldLogs, context.sharedSegments].map((one) => one.claimants().size);
+    expect(claims()).toEqual([1, 1]);
+    await releaseStaleLogs(context);
+    expect(claims()).toEqual([kept, kept]);
+    expect((await disk.list('/log')).some(({ name }) => name.startsWith('log-'))).toBe(kept > 0);
   });
 });

@@ -200,11 +200,10 @@ class Succession {
 
   private create(content: Content, from?: { volume: string; snapshot?: string }): Request {
     const id = randomUuid(this.random);
-    const durability = this.random.below(3) === 0 ? 'replicated' : 'local';
     const retentionS = this.random.below(2) * 3600;
-    const request = { id, name: id, project: 'p', durability, retentionS } as const;
+    const request = { id, name: id, project: 'p', retentionS } as const;
     return {
-      what: `create ${JSON.stringify({ id, durability, retentionS, from })}`,
+      what: `create ${JSON.stringify({ id, retentionS, from })}`,
       run: ({ volumes }) => volumes.create({ ...request, ...(from ? { from } : { sizeBytes }) }),
       changes: new Map([[id, content]]),
     };
@@ -241,10 +240,8 @@ class Succession {
   /** A request that changes no content. */
   private other(id: string): Request {
     const retentionS = this.random.below(3) * 30;
-    const durability = this.random.below(2) === 0 ? 'replicated' : 'local';
     const runs: Record<string, Request['run']> = {
       [`keep ${retentionS} s of`]: ({ volumes }) => volumes.change(id, { retentionS }),
-      [`make ${durability}`]: ({ volumes }) => volumes.change(id, { durability }),
       extend: ({ volumes }) => volumes.extend(id, sizeBytes + this.turn++ * blockBytes),
       'wait beside': () => this.gateways.clock.sleep(draftLifeMs),
     };
@@ -264,7 +261,7 @@ class Succession {
         if (letter === '.') await volume.zero(block * blockBytes, blockBytes);
         else
           await volume.write(block * blockBytes, Buffer.alloc(blockBytes, letter), 0, blockBytes);
-        await (volume.head.durability === 'replicated' ? volume.flush() : volume.settle());
+        await volume.flush();
       } finally {
         release();
       }

@@ -63,12 +63,12 @@ export class UnclosedVolumes {
 
 /** The volumes that the previous process left open, as hexadecimal IDs. */
 export async function findUnclosedVolumes(context: EngineContext): Promise<ReadonlySet<string>> {
-  const { sharedSegments, logFiles, openMarkers } = context;
+  const { sharedSegments, oldLogs, openMarkers } = context;
   const noted: string[] = [];
   for (const id of openMarkers.volumes)
     if (await isOpenHere(context, id)) noted.push(volumeIdBytes(id).toString('hex'));
     else await openMarkers.remove(id);
-  return new Set([...sharedSegments.claimants(), ...logFiles.claimants(), ...noted]);
+  return new Set([...sharedSegments.claimants(), ...oldLogs.claimants(), ...noted]);
 }
 
 /** Assumes that it is if the head row cannot be read. */

@@ -1,14 +1,11 @@
 /** The public representation of head rows and pins. */
-import { type ClusterTraits, withDefaultDurability } from '../engine/head/durability.ts';
-import type { VolumeHead } from '../engine/head/head.ts';
+import { durabilityOf, type VolumeHead } from '../engine/head/head.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import { volumeIdOf } from './contents/content-row.ts';
 import type { DeletedParent, SnapshotInfo, VolumeInfo } from './service.ts';
 
-export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
+export function infoOf(head: VolumeHead): VolumeInfo {
   const { name, project, sizeBytes, createdUs, state, epoch, gateway } = head;
-  // A closed volume gets the default durability when it is opened.
-  const { durability } = gateway === '' ? withDefaultDurability(head, cluster) : head;
   const { sealed = false, qos = {}, retentionS = 0, encryption, parent, hold } = head;
   return {
     id: volumeIdOf(head),
@@ -17,8 +14,7 @@ export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
     sizeBytes,
     createdUs,
     state,
-    durability,
-    ...(head.durabilityChosen === true ? { durabilityChosen: true } : {}),
+    durability: durabilityOf(head),
     epoch,
     gateway,
     sealed,

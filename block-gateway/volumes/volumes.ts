@@ -2,7 +2,6 @@
 
 import { Failure } from '#common';
 import { createEngine, type Engine } from '../engine/engine.ts';
-import { needsReplication } from '../engine/head/durability.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { findHead, missingVolume } from '../engine/head/head-row.ts';
 import { oldestInstantMs } from '../engine/points/instant.ts';
@@ -19,7 +18,6 @@ import { Replacements } from './contents/replacements.ts';
 import { Expiry } from './expiry.ts';
 import { exposeVolumes } from './gauges.ts';
 import { Connections, connectedFailure, sparesClients } from './holder/connections.ts';
-import { DefaultDurability } from './holder/default-durability.ts';
 import { type HeldVolume, isMovable } from './holder/held-volume.ts';
 import { type Detached, holderCalls } from './holder/holder-calls.ts';
 import { deleteHolding } from './holder/holding-row.ts';
@@ -73,7 +71,6 @@ export async function createVolumes(options: VolumesOptions): Promise<VolumesOfG
 /** Public methods take volume IDs. Lower layers use content IDs (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
-  readonly defaultDurability: DefaultDurability;
   readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
   readonly connected = (ids: readonly string[]) => this.router.connected(ids);
@@ -116,7 +113,6 @@ export class VolumesOfGateway implements Volumes {
     this.left = new UnclosedVolumes({ clock, settings, log, open: (id) => this.openNow(id) });
     this.held = this.left.held;
     this.threads = options.workers && new VolumeThreads(options.workers, { ...options, engine });
-    this.defaultDurability = new DefaultDurability(context, this.held);
     const router = () => this.router;
     this.points = new Points({
       router,
@@ -197,7 +193,7 @@ export class VolumesOfGateway implements Volumes {
 
   private infoOf(head: VolumeHead): VolumeInfo {
     const holder = this.options.findMember?.(head.gateway);
-    return { ...infoOf(head, this.engine.context.cluster), ...(holder && { holder }) };
+    return { ...infoOf(head), ...(holder && { holder }) };
   }
 
   private contentOf(id: string): Promise<string> {
@@ -381,8 +377,6 @@ export class VolumesOfGateway implements Volumes {
       before = head;
     });
     await this.router.opened(before);
-    if (needsReplication(volume.head, this.engine.context.cluster))
-      this.defaultDurability.applyLater();
     // Not awaited: it needs the open volume, which is available only after this returns.
     void this.points.endLeft(id, volume.leftPins);
     return this.threads?.adopt(volume, () => this.held.clientsOf(id)) ?? volume;
@@ -487,7 +481,6 @@ export class VolumesOfGateway implements Volumes {
   async close(): Promise<void> {
     this.left.stop();
     this.reader.stop();
-    this.defaultDurability.stop();
     try {
       await this.held.close();
     } finally {

@@ -268,7 +268,6 @@ function volumesOf(cloud: Cloud, project: string, all: readonly VolumeSettings[]
     if (one.has_limits) note('limits of I/O');
     const volume = {
       ...{ size: one.size, snapshots: countsOf(one.snapshots), retention: one.retention_s },
-      durability: one.durability ?? undefined,
       encrypt: hasOwnKey ? undefined : (one.key ?? undefined),
     };
     cloud.volumeIds.set(volume, one.id);

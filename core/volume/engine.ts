@@ -38,7 +38,7 @@ export interface EngineTypeSettings {
   readonly qos: EngineQos;
   /** How far back point-in-time reads go. 0 disables them. */
   readonly retentionS: number;
-  /** What a flush waits for. If absent, the gateway chooses. */
+  /** Only a member of a release up to 0.7 tells the two apart. */
   readonly durability?: 'local' | 'replicated';
   /** The class of disks for new data. */
   readonly disks: 'ssd' | 'hdd';
@@ -54,7 +54,6 @@ export interface EngineVolume {
   readonly sealed: boolean;
   /** A mirror, which clients can only read. */
   readonly mirror?: boolean;
-  readonly durabilityChosen?: boolean;
   readonly encryption?: EngineEncryption;
   /** The oldest readable point in time, in milliseconds since 1970. Absent without retention. */
   readonly oldestMs?: number;

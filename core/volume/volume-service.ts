@@ -8,7 +8,6 @@ import { KeptData } from './kept-data.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
 import { type OperatorVolumes, volumesForOperator } from './operator/for-operator.ts';
 import type { OperatorParts } from './operator/parts.ts';
-import { recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { Scheduler } from './schedules/scheduler.ts';
 import { type Authenticate, volumeService } from './service.ts';
@@ -38,7 +37,6 @@ export interface BlockStorage {
   forOperator(parts: OperatorParts): OperatorVolumes;
   readonly recovery: VolumeRecovery;
   /** A one-time step. */
-  recordLocalDurability(): Promise<void>;
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
   readonly keptData: KeptData;
@@ -84,7 +82,6 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     forServers: volumesForServers(core),
     forOperator: (parts) => volumesForOperator(core, parts),
     recovery: volumeRecovery(core),
-    recordLocalDurability: () => recordLocalDurability(core),
     scheduler: new Scheduler(core),
     keptData: new KeptData(core),
     credentials: new VolumeCredentials(core),

@@ -3,7 +3,7 @@
  *
  *   pileus.json    format version, cluster ID, port base  secrets/     keys and passwords
  *   settings.yaml  changed settings (optional)            ring/        the cluster map
- *   policy.yaml    changed policy rules (optional)        gateway/     write logs of volumes
+ *   policy.yaml    changed policy rules (optional)        gateway/     marks of open volumes
  *   devices/dN/    the storage devices                    run/         PID files, sockets
  *   state/         the control plane's database           replicator/  cursors
  *   kept/          copies of the small files              log/         pileus.log

@@ -1,18 +1,12 @@
-/** The output of `status` and `may-stop` for a cluster of storage nodes. */
-
-import { setImmediate } from 'node:timers/promises';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { systemClock, VirtualClock } from '#common';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
-import { partial } from '#common/testing/partial';
 import { until } from '#common/testing/until';
 import { parseCodingPolicies } from '#objects';
 import { buildClusterRing, buildRing, parseRingSpec } from '#ring';
 import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
-import type { DataFolder } from '../folder/data-folder.ts';
 import { checkMayStop } from './machine-problems.ts';
 import type { MachineReport } from './machine-types.ts';
-import { watchFileSystems } from './shared-file-systems.ts';
 import { joinStatus } from './status-parts.ts';
 import { type StatusParts, watchStatus } from './watch-status.ts';
 
@@ -167,42 +161,4 @@ test('a file system that two members share counts once', async () => {
     ['d5', 'd6'],
   ]);
   expect(capacity.rawFreeBytes / 3).toBe(devices[0]?.freeBytes);
-});
-
-test("a write log is overhead of one device on its file system, and no other program's", async () => {
-  const reports = [
-    { name: 'm0', fileSystems: { d1: 'a', d2: 'a' }, writeLog: { fileSystem: 'a', bytes: 100 } },
-    { name: 'm1', fileSystems: { d3: 'a', d4: 'b' }, writeLog: { fileSystem: 'a', bytes: 20 } },
-    { name: 'm2', fileSystems: { d5: 'z', d6: 'z' }, writeLog: { fileSystem: 'ssd', bytes: 3 } },
-  ];
-  const { devices } = await (await clusterOf({ reports })).status();
-  expect(devices.map(({ overheadBytes }) => overheadBytes)).toEqual([120, 0, 0, 0, 0, 0]);
-});
-
-test('a write log whose disk hangs or fails is left out', async () => {
-  const hanging = Promise.withResolvers<never>();
-  const stat = vi.fn().mockReturnValueOnce(hanging.promise).mockResolvedValue({ size: 7 });
-  const giving = (value: unknown) => vi.fn().mockReturnValue(value);
-  const promises = {
-    stat,
-    realpath: giving('/'),
-    readFile: giving(''),
-    readdir: giving(['log-0']),
-  };
-  const files = { promises, readFileSync: giving('boot') };
-  const folder = partial<DataFolder>({ files, path: () => '/' });
-  const clock = new VirtualClock();
-  const read = watchFileSystems(folder, { clock, local: new Map() });
-  const late = Promise.all([read(), read()]);
-  await setImmediate();
-  await clock.advance(1_000);
-  expect(await late).toEqual([{ fileSystems: {} }, { fileSystems: {} }]);
-  expect(stat).toHaveBeenCalledOnce();
-  const failing = read();
-  await setImmediate();
-  hanging.reject(
-    Object.assign(new Error('I/O error'), { code: 'EIO', errno: -5, syscall: 'stat' }),
-  );
-  expect(await failing).toEqual({ fileSystems: {} });
-  expect((await read()).writeLog?.bytes).toBe(7);
 });

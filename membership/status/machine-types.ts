@@ -87,8 +87,6 @@ export interface MachineReport
   /** Of a member: the verdict of all members. Otherwise used for a machine without devices. */
   readonly up?: boolean;
   readonly fileSystems?: FileSystems;
-  /** The files of its volumes' write log. `fileSystem` is an ID as in `fileSystems`. */
-  readonly writeLog?: { readonly fileSystem: string; readonly bytes: number };
   readonly ifLost?: readonly Consequence[];
 }
 
@@ -126,7 +124,7 @@ export interface FillStatus {
   /** The devices on that disk, and their machine. */
   readonly devices: readonly string[];
   readonly node: string;
-  /** On all disks: what is neither free, nor in a device or a write log. */
+  /** On all disks: what is neither free, nor in a device. */
   readonly otherBytes: number;
   /** On all disks, over the last week. Null without a day of history. */
   readonly rawGrowthBytesPerDay: number | null;

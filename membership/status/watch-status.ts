@@ -51,11 +51,7 @@ import { describeProblems, listProblems, ofKind } from './problem-kinds.ts';
 import { resilienceOf } from './resilience.ts';
 import { downServices, outageText } from './service-problems.ts';
 import { diskLossOf, sharedDriveNotes, sharedDrivesOf } from './shared-drives.ts';
-import {
-  type FileSystemReport,
-  sharedFileSystemsOf,
-  withWriteLogs,
-} from './shared-file-systems.ts';
+import { type FileSystemReport, sharedFileSystemsOf } from './shared-file-systems.ts';
 import type { ControlStatus } from './status-parts.ts';
 import { unbalancedCodeNotes } from './unbalanced-codes.ts';
 
@@ -121,7 +117,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const isOwnReported = reported.some(({ name }) => name === membership.member);
     const fileSystems = isOwnReported ? reported : [...reported, await parts.fileSystems()];
     const { devices, jobs } = withBlockedRefills(
-      { devices: withRebuilds(withWriteLogs(present, fileSystems), allJobs), jobs: allJobs },
+      { devices: withRebuilds(present, allJobs), jobs: allJobs },
       blockedRefills,
     );
     const nodes = map.nodes.filter((node) => !isRemovedWhole(node, lines));

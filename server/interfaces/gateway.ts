@@ -20,8 +20,6 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   noteRouting(findMember: FindMember): void;
   /** Serves NBD to a compute host on another machine. */
   serveHost(host: string, stream: Duplex): void;
-  /** Called after a ring change, which may change the default durability. */
-  follow(): Promise<void>;
   /** Serves an attachment over iSCSI, for as long as the attachment exists. */
   readonly exportIscsi: Iscsi['ensure'];
   /** The volume's attachments that are iSCSI targets. */

@@ -1,22 +1,15 @@
 /** The member role that connects this machine's gateway with those of the other members. */
 
-import {
-  type GatewayPeers,
-  type HolderCalls,
-  loadRouting,
-  type VolumesOfGateway,
-} from '#block-gateway';
+import { type GatewayPeers, type HolderCalls, loadRouting } from '#block-gateway';
 import { Failure } from '#common';
 import type { Member, MemberRole, Peers } from '#membership/members/member-interfaces';
 import { refuseRemovalWithLocalVolumes } from '#membership/members/roles/member-removal';
-import type { Consequence } from '#membership/status/machine-types';
 import { gatewayName } from '../data-plane/volumes/gateway.ts';
 import { lostWritesLines } from '../data-plane/volumes/lost-writes.ts';
 import type { RoleMember } from './role-member.ts';
 
 const service = 'volumes';
 const relayProtocol = 'nbd-relay-1';
-const namesShownMax = 3;
 
 export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => {
   const { peers, gateway, context } = member;
@@ -37,7 +30,6 @@ export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => 
   peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
   refuseRemovalWithLocalVolumes(member, volumes.routerParts);
   member.addStatus(async () => ({
-    machines: [{ name: peers.self.name, ifLost: ifLost(volumes) }],
     repaired: lostWritesLines(volumes.lostWrites, peers.self.name),
   }));
 };
@@ -64,21 +56,4 @@ function gatewayPeers(peers: Peers, clusterId: string): GatewayPeers {
     callsOf: (gateway) => peers.of<HolderCalls>(memberOf(gateway), service),
     connect: (gateway) => peers.connect(memberOf(gateway), relayProtocol),
   };
-}
-
-function ifLost({ routerParts }: VolumesOfGateway): Consequence[] {
-  const names = routerParts.held
-    .volumes()
-    .filter(({ head, failed }) => failed === undefined && head.durability === 'local')
-    .map(({ head }) => head.name);
-  if (names.length === 0) return [];
-  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
-  return [
-    {
-      subject: 'volumes',
-      severity: 'data-loss',
-      text: `open volumes with durability local would lose their latest flushed writes: ${names.slice(0, namesShownMax).join(', ')}${more}`,
-      remedy: 'pileus volume set VOLUME --durability replicated',
-    },
-  ];
 }

@@ -17,9 +17,6 @@ export const claimShare = 1 / 4;
 /** They leave this part to tombstones, the indexes, the logs and the control plane's database. */
 export const claimFloor = 1 / 4;
 
-/** The write log of volumes leaves this part, if it is on the same file system. */
-export const writeLogFloor = 7 / 8;
-
 /** The floor of a write marked `frees` if the file system's stores have shrunk by its size. */
 export const shrunkFloor = 1 / 64;
 

@@ -100,17 +100,9 @@ test('without the key, a new administrator reads and writes what is not encrypte
   expect(await isIntact(s3, '/papers/new-key')).toBe(true);
 });
 
-test('the volume that was open with a local log is named until its loss is accepted', async () => {
-  const named = async () => {
-    const { findings } = await machine.call('verify', { name: 'scratch' });
-    const { differences } = await machine.call('recovery-list');
-    const { problems } = await machine.call('status');
-    return [findings, differences, problems].map((one) => JSON.stringify(one).includes('scratch'));
-  };
-  await until(async () => expect(await named()).toEqual([true, true, true]));
-  const { id } = await machine.call('volume-show', { volume: 'scratch' });
-  await machine.pileus('backup', 'review', 'adopt', id);
-  expect(await named()).toEqual([false, false, false]);
+test('a volume that was created as local has its flushed writes too', async () => {
+  await expectVolume('scratch');
+  expect((await machine.call('verify', { name: 'scratch' })).findings).toEqual([]);
 });
 
 test('the key still brings everything back, also without one data disk', async () => {

@@ -33,8 +33,6 @@ let world: VolumesFixture;
 beforeAll(async () => {
   world = await startVolumesFixture({
     segmentBytes: pieceBytes,
-    logFileBytes: 2 * pieceBytes,
-    logFilesMax: 4,
     segmentBuffersMax: 8,
     segmentBuffersKept: 2,
   });

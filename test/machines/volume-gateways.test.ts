@@ -123,16 +123,13 @@ test.each<[string, string, Step, Step]>([
   await relayed('read -P 4 3M 4k');
 });
 
-test('with a machine down, volumes are deleted and a local one is not taken from it', async () => {
+test('with a machine down, volumes are deleted and one that was created as local is taken over', async () => {
   await allUp();
   const [used, local] = [
     await createVolume('used'),
     await createVolume('local', '--durability', 'local'),
   ];
   for (const at of [used, local]) await connect(at('m3'))('write -P 1 0 4k');
-  expect(JSON.stringify((await machines.get('m1').status()).machines)).toContain(
-    'durability local',
-  );
   await machines.get('m3').powerOff();
   await expect(call(controller(), 'volume-delete', { volume: 'used' })).rejects.toThrow(
     'may only be idle',
@@ -143,7 +140,6 @@ test('with a machine down, volumes are deleted and a local one is not taken from
       await call(controller(), 'volume-detach', { volume, attachment: id });
     await call(controller(), 'volume-delete', { volume, cascade: true, now: true });
   }
-  await expect(runOk('qemu-img', ['info', local('m2').href])).rejects.toThrow('durability local');
-  await machines.get('m3').boot();
   await nbdsh('-u', local('m2').href, '-c', 'assert h.pread(4096, 0) == bytes([1]) * 4096');
+  await machines.get('m3').boot();
 });

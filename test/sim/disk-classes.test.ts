@@ -91,7 +91,7 @@ async function start() {
     writeVolume: async (disks: 'ssd' | 'hdd', onOpen = () => {}) => {
       const [gateway, content] = [await openGateway(), world.random.bytes(256 * kib)];
       const request = { name: `v${volumes.size}`, project: 'p', sizeBytes: content.length };
-      const { id } = await gateway.create({ ...request, disks, durability: 'replicated' });
+      const { id } = await gateway.create({ ...request, disks });
       const { volume, release } = await gateway.open(id);
       onOpen();
       await volume.write(0, content, 0, content.length);

@@ -38,7 +38,6 @@ test('the fragments that one rolling snapshot leaves take one read for each rang
   const aged = await AgedVolume.filled(2 * pages, {
     leaseMs: 600_000,
     segmentBytes,
-    logFileBytes: 2 * segmentBytes,
   });
   let pin: Pin | undefined;
   for (let round = 0; round < 8; round++) {

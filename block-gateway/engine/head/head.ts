@@ -97,9 +97,8 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly sizeBytes: number;
   readonly createdUs: number;
   readonly state: HeadState;
+  /** `local`: a release up to 0.7 wrote the open run, whose flushed writes are on its gateway. */
   readonly durability: Durability;
-  /** Otherwise `local` becomes `replicated` once the replicas outlast a disk. */
-  readonly durabilityChosen?: boolean;
   /** Permanently read-only. */
   readonly sealed?: boolean;
   /** Only another region's updates may change it, so NBD exports are read-only. */
@@ -165,6 +164,10 @@ export const baseSinceUs = ({ sinceUs, createdUs }: VolumeHead): number => since
 export function manifestsOf(head: VolumeHead): readonly Manifest[] {
   return [head, ...(head.abandoned ?? []), ...(head.history ?? [])];
 }
+
+/** A closed volume has no log, whichever release closed it. */
+export const durabilityOf = ({ durability, gateway }: VolumeHead): Durability =>
+  gateway === '' ? 'replicated' : durability;
 
 export function closedHead({
   journal: _format,
@@ -240,7 +243,6 @@ function decodeOptional(fields: Fields): Partial<VolumeHead> {
     ...(space === undefined ? {} : { space: decodeSpace(new Fields(space)) }),
     ...(writeBack === undefined ? {} : { writeBack }),
     ...(fields.flag('journal') ? { journal: true } : {}),
-    ...(fields.flag('durabilityChosen') ? { durabilityChosen: true } : {}),
     ...(contentOf === undefined ? {} : { contentOf }),
     ...(fields.maybeText('disks') === 'hdd' ? { disks: 'hdd' } : {}),
     ...(fields.flag('mirror') ? { mirror: true } : {}),

@@ -1,16 +1,14 @@
-/** Applies changes of size, QoS, retention and durability to an open volume. */
+/** Applies changes of size, QoS and retention to an open volume. */
 import { type Clock, Gate } from '#common';
-import type { Backlog } from '../log/backlog.ts';
 import { QosLimits } from '../qos.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
-import type { Durability, VolumeHead } from './head.ts';
+import type { VolumeHead } from './head.ts';
 import type { HeadWriter } from './head-writer.ts';
 
 export interface LiveSettingsOptions {
   readonly clock: Clock;
   readonly headWriter: HeadWriter;
   readonly queue: SegmentQueue;
-  readonly backlog: Backlog;
   /** Throws when the volume is closed or lost. */
   readonly check: () => void;
 }
@@ -29,12 +27,10 @@ export class LiveSettings {
     this.inForce = options.headWriter.now;
   }
 
-  change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
-    const { check, backlog } = this.options;
+  change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
+    const { check } = this.options;
     return this.changes.within(async () => {
       check();
-      // The write may succeed and its reply be lost, so replication starts before the update.
-      if (durability === 'replicated') await backlog.stored().then(() => this.replicate());
       return await this.changeNow(change);
     });
   }
@@ -47,21 +43,12 @@ export class LiveSettings {
       if ((changed.retentionS ?? 0) > 0) queue.timed = true;
       return changed;
     });
-    if (head.durability === 'local') queue.replicated = false;
-    else await this.replicate();
     queue.timed = (head.retentionS ?? 0) > 0;
     const before = this.inForce;
     this.inForce = head;
     const limited = ({ qos, sizeBytes }: VolumeHead) => JSON.stringify([qos, sizeBytes]);
     if (limited(head) !== limited(before)) this.limits = this.limitsNow();
     return head;
-  }
-
-  /** A segment's log cannot be split, so segments that started with a local log are uploaded. */
-  private async replicate(): Promise<void> {
-    const { queue } = this.options;
-    queue.replicated = true;
-    if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();
   }
 
   private limitsNow(): QosLimits {

@@ -1,27 +1,25 @@
 /**
- * Marker files, next to the write log, for volumes whose head may name this gateway. A marker is
+ * Marker files, in the gateway's folder, for volumes whose head may name this gateway. A marker is
  * synced before the head is written, so the next process knows which volumes to close, even if they
  * have no writes yet.
  */
 
 import { isFailure, joinPath } from '#common';
-import type { LogFilesOptions } from '../log/log-files.ts';
+import type { GatewayFolder } from '../log/old-logs.ts';
 
 const notePattern = /^open-([0-9a-f-]{36})$/;
 
-type OpenMarkersOptions = Pick<LogFilesOptions, 'disk' | 'folder' | 'log'>;
-
 export class OpenMarkers {
-  private readonly options: OpenMarkersOptions;
+  private readonly options: GatewayFolder;
   private readonly noted: Set<string>;
 
-  private constructor(options: OpenMarkersOptions, noted: Set<string>) {
+  private constructor(options: GatewayFolder, noted: Set<string>) {
     this.options = options;
     this.noted = noted;
   }
 
   /** The folder must exist. */
-  static async open(options: OpenMarkersOptions): Promise<OpenMarkers> {
+  static async open(options: GatewayFolder): Promise<OpenMarkers> {
     const entries = await options.disk.list(options.folder);
     const ids = entries.flatMap(({ name }) => notePattern.exec(name)?.[1] ?? []);
     return new OpenMarkers(options, new Set(ids));

@@ -15,7 +15,7 @@ import type { SegmentExtent } from '../segments/segment-format.ts';
 import { bytesOf, pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
 
 const magic = 0x424c5650; // "PVLB"
-/** In a log file, header and data are padded to pages. */
+/** In the log files and tail blobs of earlier releases, header and data are padded to pages. */
 const fileVersion = 3;
 /** In a journal nothing is padded. */
 const journalVersion = 4;
@@ -47,32 +47,20 @@ export interface Batch {
   readonly data: readonly Buffer[];
 }
 
-export function batchHeaderBytes(entryCount: number): number {
-  return roundUp(fixedBytes + entryCount * entryBytes, pageBytes);
-}
-
-export function batchBytes(entryCount: number, dataBytes: number): number {
-  return batchHeaderBytes(entryCount) + roundUp(dataBytes, pageBytes);
-}
-
-export function encodeBatchHeader(batch: Batch): Buffer {
-  return writeHeader(Buffer.alloc(batchHeaderBytes(batch.until - batch.from)), batch, fileVersion);
-}
-
 /** Copies the data, which a slow replica may read after the segment's buffer is reused. */
 export function encodeJournalRecord(batch: Batch): Buffer {
   const headerBytes = fixedBytes + (batch.until - batch.from) * entryBytes;
   const record = Buffer.allocUnsafe(headerBytes + bytesOf(batch.data));
-  writeHeader(record.subarray(0, headerBytes).fill(0), batch, journalVersion);
+  writeHeader(record.subarray(0, headerBytes).fill(0), batch);
   let at = headerBytes;
   for (const chunk of batch.data) at += chunk.copy(record, at);
   return record;
 }
 
-function writeHeader(target: Buffer, batch: Batch, version: number): Buffer {
+function writeHeader(target: Buffer, batch: Batch): void {
   const count = batch.until - batch.from;
   target.writeUInt32LE(magic, 0);
-  target.writeUInt16LE(version, 4);
+  target.writeUInt16LE(journalVersion, 4);
   target.writeUInt16LE(batch.together, 6);
   target.writeUInt32LE(target.length, 8);
   target.writeUInt32LE(bytesOf(batch.data), 12);
@@ -91,7 +79,6 @@ function writeHeader(target: Buffer, batch: Batch, version: number): Buffer {
   );
   batch.entries.encode(target, fixedBytes, batch.from, batch.until);
   target.writeUInt32LE(headerCrc(target, crcAt), crcAt);
-  return target;
 }
 
 /** The logged part of a segment: its batches from the first up to the first gap. */

@@ -5,7 +5,7 @@
  *      previous writer.
  *   2. Load the checkpoint, and apply the segments of the tail's closed runs.
  *   3. Look for each segment of the open run in the cluster, then in shared memory (which has all
- *      acknowledged writes), then in the write log. A segment is usable only if its predecessor has
+ *      acknowledged writes), then in its journal. A segment is usable only if its predecessor has
  *      the recorded length and its whole write group is usable. The first unusable one ends the
  *      prefix.
  *   4. Upload under the new epoch the segments from the log and those that may lack a quorum (the
@@ -21,8 +21,7 @@ import { noteFailedRead } from '#common/work/failed-reads';
 import { Ciphers, type KeyStore } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import { corruptFormat, volumeIdBytes } from '../encoding.ts';
-import { withDefaultDurability } from '../head/durability.ts';
-import type { Manifest, Run, VolumeHead } from '../head/head.ts';
+import { durabilityOf, type Manifest, type Run, type VolumeHead } from '../head/head.ts';
 import {
   changeOwnHead,
   checkNotTakenOver,
@@ -46,8 +45,8 @@ import {
 } from '../segments/segment-format.ts';
 import { findSegmentHeader, readSegmentData } from '../segments/segment-source.ts';
 import type { Segment } from '../segments/segments.ts';
-import { type LogFile, readLogFile } from './log-files.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
+import type { OldLog } from './old-logs.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
 export interface RecoveredVolume {
@@ -113,9 +112,7 @@ export async function openVolume(
     if (head.sealed === true && head.state !== 'creating') throw readOnlyVolume(volumeId);
     mayOpen?.(head);
     before = head;
-    // A closed volume has no log, and must not seem to have had one if this open fails.
-    const opened = head.gateway === '' ? withDefaultDurability(head, context.cluster) : head;
-    return { ...opened, journal: true, gateway: context.gateway };
+    return { ...head, durability: durabilityOf(head), journal: true, gateway: context.gateway };
   });
   if (before === undefined) throw corruptFormat('head-unread');
   const ciphers = await Ciphers.open((continuation ?? context).keys, before.encryption);
@@ -165,7 +162,7 @@ class Recovery {
   async run(): Promise<RecoveredVolume> {
     const { before, context, epoch, pins, ciphers } = this.options;
     const { slice } = this;
-    const logs = context.logFiles.claimsOf(volumeIdBytes(before.id).toString('hex'));
+    const logs = context.oldLogs.claimsOf(volumeIdBytes(before.id).toString('hex'));
     pins.noteHead(before);
     try {
       if (before.checkpoint !== undefined) await this.loader.loadCheckpoint(before.checkpoint);
@@ -182,19 +179,20 @@ class Recovery {
         ...closedRun(last, prefix.settled),
         { epoch, first: prefix.settled, ...(slice > 0 && { slice }) },
       ];
-      const withNewRun = (head: VolumeHead) =>
+      // With the old run ends the need for an old log, and so the bar to a takeover.
+      const withNewRun = (head: VolumeHead): VolumeHead =>
         head.tail.some((run) => run.end === undefined && run.epoch === epoch)
-          ? head
-          : { ...head, tail };
+          ? { ...head, durability: 'replicated' }
+          : { ...head, durability: 'replicated', tail };
       const cleanUp = async () => {
-        for (const log of logs.splice(0)) context.logFiles.release(log);
+        await context.oldLogs.remove(logs);
         context.sharedSegments.release(volumeIdBytes(before.id).toString('hex'), epoch);
         if (last !== undefined) await this.deleteStrays(last, prefix);
       };
       const segments = this.refused;
       const isDone = segments.length === 0;
       const head = await changeOwnHead(context.tables, { ...before, epoch }, (present) =>
-        isDone ? withDefaultDurability({ ...present, tail }, context.cluster) : present,
+        isDone ? { ...present, durability: 'replicated', tail } : present,
       );
       if (isDone) await cleanUp();
       await this.deleteDead();
@@ -244,7 +242,7 @@ class Recovery {
     }
   }
 
-  private async tail(run: Run, logs: readonly LogFile[]): Promise<Prefix> {
+  private async tail(run: Run, logs: readonly OldLog[]): Promise<Prefix> {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);
     const end = await this.prefixEnd(run, found, logs);
@@ -296,7 +294,7 @@ class Recovery {
   private async prefixEnd(
     run: Run,
     headers: ReadonlyMap<number, SegmentHeader>,
-    logs: readonly LogFile[],
+    logs: readonly OldLog[],
   ): Promise<number> {
     let previous: SegmentExtent | undefined;
     let end = run.first;
@@ -338,19 +336,19 @@ class Recovery {
     return { found: byNumber, lastStored };
   }
 
-  /** A segment from shared memory, or else the longer of its local and replicated logs. */
+  /** A segment from shared memory, or else the longer of its journal and its old log. */
   private async logged(
     run: Run,
     number: number,
-    logs: readonly LogFile[],
+    logs: readonly OldLog[],
   ): Promise<LoggedSegment | undefined> {
     const { context, before, ciphers, epoch } = this.options;
     if (this.lastLogged?.label.number === number) return this.lastLogged;
     const left = this.left.get(number)?.();
     if (left !== undefined) return left;
-    const file = logs.find(({ label }) => label?.number === number && label.epoch === run.epoch);
+    const file = logs.find(({ label }) => label.number === number && label.epoch === run.epoch);
     const cipher = ciphers.of(before.id);
-    const local = file && decodeLog(await readLogFile(file, context.logFiles.fileBytes), cipher);
+    const local = file && decodeLog(await context.oldLogs.read(file), cipher);
     const tail = segmentOfRun(before.id, run, number);
     const batches = await readReplicatedLog(context.blobs, { ...before, epoch }, tail);
     const remote = decodeLog(batches, cipher);

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 import { MemoryStore } from '../../testing/memory-store.ts';
-import { changeHead, findHead } from '../head/head-row.ts';
+import { findHead } from '../head/head-row.ts';
 import { tailBlobId } from '../segments/blob-names.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
@@ -27,9 +27,8 @@ test.each([
   'a FLUSH of $bytes bytes writes $records journal records and $segments segments',
   async ({ bytes, records, segments }) => {
     const world = new EngineFixture();
-    const { tables, blobs } = world.store;
+    const { blobs } = world.store;
     await world.addVolume(2 ** 20);
-    await changeHead(tables, volumeId, (head) => ({ ...head, durability: 'replicated' }));
     const engine = await world.engine();
     const volume = await engine.open(volumeId);
     const [append, put] = [vi.spyOn(blobs.fenced, 'append'), vi.spyOn(blobs, 'put')];

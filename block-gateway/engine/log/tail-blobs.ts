@@ -3,14 +3,13 @@
 import { isFailure } from '#common';
 import type { Blobs } from '#quorum';
 import type { Fence } from '#wire';
-import { entriesMax } from '../map/entries.ts';
+import { entriesMax, entryBytes } from '../map/entries.ts';
 import { type SegmentId, tailBlobId } from '../segments/blob-names.ts';
 import { blobReadMax } from '../segments/segment-source.ts';
-import { segmentBytesMax } from '../units.ts';
-import { batchBytes } from './log-format.ts';
+import { pageBytes, segmentBytesMax } from '../units.ts';
 
 const batchesMax = 65_536;
-const batchBytesMax = batchBytes(entriesMax, segmentBytesMax);
+const batchBytesMax = 2 * pageBytes + entriesMax * entryBytes + segmentBytesMax;
 
 /** All batches of a segment, concatenated as in a log file. */
 export async function readTail(blobs: Blobs, segment: SegmentId, fence: Fence): Promise<Buffer> {

@@ -5,7 +5,7 @@ import { agingSettings, page } from '../../testing/aged-volume.ts';
 import { Gateways } from '../../testing/gateways.ts';
 import { testKeys } from '../../testing/volumes-fixture.ts';
 import type { VolumeEncryption } from '../../volumes/service.ts';
-import { singleMachine } from '../head/durability.ts';
+import { singleMachine } from '../cluster-traits.ts';
 import { longReadKeptMs } from './long-reads.ts';
 
 const { segmentBytes } = agingSettings;

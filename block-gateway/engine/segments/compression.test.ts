@@ -58,7 +58,7 @@ describe('compression of data that the cleaner moved', () => {
     const settings = {
       ...smallSettings,
       segmentBytes: 4 * cacheBlockBytes,
-      logFileBytes: 8 * cacheBlockBytes,
+
       reclaimDeadShare: 0.1,
     };
     const world = new EngineFixture({ settings });

@@ -43,8 +43,7 @@ export async function deleteVolumeBlobs(
     if (present.createdUs !== createdUs) throw missingVolume(volumeId);
     return { ...present, state: 'deleting', gateway: '' };
   });
-  for (const log of context.logFiles.claimsOf(volumeIdBytes(volumeId).toString('hex')))
-    context.logFiles.release(log);
+  await context.oldLogs.remove(context.oldLogs.claimsOf(volumeIdBytes(volumeId).toString('hex')));
   await context.openMarkers.remove(volumeId);
   if ((await listPins(context.tables, volumeId)).length > 0) return false;
   await deleteSegments(context, head, await listedSegments(context, head), new PinSet([]));

@@ -35,8 +35,6 @@ export interface SegmentQueueOptions {
   readonly first: number;
   /** The length of the preceding segment. */
   readonly previous: SegmentExtent;
-  /** Whether new segments are logged on the storage nodes instead of this host's disk. */
-  readonly replicated: boolean;
   /** Whether writes are timestamped for retention, which rules out in-place overwrites. */
   readonly timed: boolean;
 }
@@ -57,6 +55,8 @@ export interface SegmentListener {
 export const spareSegmentsMax = 9;
 /** Likewise, it may use this many segments without data for trims. */
 const trimSegmentsMax = 64;
+/** While more buffers than this are in use, idle segments are sealed without delay. */
+const tricklingBuffersMax = 32;
 /** `windDown` ends at this many unstored segments. */
 const woundDownSegments = 3;
 /** Meanwhile, writers may begin this many segments for each one that is stored. */
@@ -81,7 +81,6 @@ export class SegmentQueue implements BufferOwner {
   private openedMs = 0;
   private timerSealMs = Number.NEGATIVE_INFINITY;
   private isTimed: boolean;
-  replicated: boolean;
   /** Writes since the volume was opened. */
   writes = 0;
   /** Segments up to this one may use the reserve of full devices. */
@@ -94,7 +93,6 @@ export class SegmentQueue implements BufferOwner {
   constructor(options: SegmentQueueOptions) {
     const { context, state, volumeId, first } = options;
     this.options = options;
-    this.replicated = options.replicated;
     this.isTimed = options.timed;
     this.volume = volumeIdBytes(volumeId);
     this.group = new WriteGroup(state, context.clock);
@@ -112,11 +110,10 @@ export class SegmentQueue implements BufferOwner {
   /** Enqueues the recovered segments that a full cluster rejected. */
   restore(segments: readonly RecoveredSegment[]): void {
     assert(this.all.length === 0, 'recovered segments precede all new ones');
-    const { replicated } = this;
     this.stored = new StoredMark(this.nextNumber - segments.length - 1);
     for (const recovered of segments) {
       const { segment, previous, memory } = recovered;
-      const options = { previous, replicated, record: undefined, isPooled: false, recovered };
+      const options = { previous, record: undefined, isPooled: false, recovered };
       const pending = new PendingSegment(segment, memory, options);
       pending.isRefused = true;
       this.all.push(pending);
@@ -208,9 +205,8 @@ export class SegmentQueue implements BufferOwner {
    */
   withSpace(bytes: number, freesSpace = false, start?: number): PendingSegment | undefined {
     const { context } = this.options;
-    const { fileBytes } = context.logFiles;
     this.open?.revoke();
-    if (this.open?.fits(bytes, fileBytes) === true) return this.open;
+    if (this.open?.fits(bytes) === true) return this.open;
     if (start !== undefined) this.pace.noteOverflow(start, this.newest);
     this.sealOpen();
     const isCrowded =
@@ -222,7 +218,7 @@ export class SegmentQueue implements BufferOwner {
       return undefined;
     }
     const open = this.begin(buffer, pooled !== undefined);
-    if (!open.fits(bytes, fileBytes)) {
+    if (!open.fits(bytes)) {
       const message = 'A volume write is larger than a segment. Report this as a bug';
       throw new Failure('bug', 'write-too-large', message, { facts: { bytes } });
     }
@@ -244,7 +240,7 @@ export class SegmentQueue implements BufferOwner {
   private begin(buffer: Buffer, isPooled: boolean): PendingSegment {
     assert(this.open === undefined, 'a volume has one open segment');
     const { volumeId, epoch, slice, state, context, cipher } = this.options;
-    const { previous, replicated, volume } = this;
+    const { previous, volume } = this;
     const number = this.nextNumber++;
     const blobId = segmentBlobId({ volume: volumeId, number, epoch, slice });
     const segment = state.segments.add({ number, epoch, blobId, cipher });
@@ -253,7 +249,7 @@ export class SegmentQueue implements BufferOwner {
     segment.buffer = buffer;
     segment.hasMovedData = false;
     if (!this.isTimed) this.group.admit(segment);
-    const open = new PendingSegment(segment, buffer, { previous, replicated, record, isPooled });
+    const open = new PendingSegment(segment, buffer, { previous, record, isPooled });
     this.open = open;
     this.all.push(open);
     this.openedMs = context.clock.monotonicMs();
@@ -318,7 +314,7 @@ export class SegmentQueue implements BufferOwner {
       );
       if (leftMs > 0) this.idleTimer = this.watch(leftMs);
       else if (this.isRefused) {
-        // Sealing would store nothing, and cost the next write another buffer and log file.
+        // Sealing would store nothing, and cost the next write another buffer.
         this.freeze();
         this.idleTimer = this.watch(Math.min(settings.idleSealMs, settings.writeBackMs));
       } else {
@@ -330,7 +326,7 @@ export class SegmentQueue implements BufferOwner {
 
   /**
    * Whether small flushed writes keep coming with pauses, as from an idle guest's journal. They
-   * share a segment until `writeBackMs`, unless other volumes may need its log file.
+   * share a segment until `writeBackMs`, unless other volumes may need its buffer.
    */
   private isTrickling(): boolean {
     const { settings, buffers } = this.options.context;
@@ -341,7 +337,7 @@ export class SegmentQueue implements BufferOwner {
       open.loggedEntries === open.entries.count &&
       open.usedBytes < settings.segmentBytes / 8 &&
       this.openedMs - this.timerSealMs < settings.writeBackMs &&
-      buffers.inUse <= settings.logFilesMax / 2
+      buffers.inUse <= tricklingBuffersMax
     );
   }
 
@@ -480,17 +476,12 @@ export class SegmentQueue implements BufferOwner {
     this.refuseWaiters(failure);
   }
 
-  /** Returns unstored buffers and reserves their log files for recovery. Call `end` first. */
+  /** Returns unstored buffers. Call `end` first. */
   release(): void {
-    const { context, epoch } = this.options;
-    const volume = this.volume.toString('hex');
     for (const pending of this.all) {
-      const { segment, logFile } = pending;
-      segment.buffer = undefined;
+      pending.segment.buffer = undefined;
       if (pending.uploads > 0) pending.abandoned = true;
       else this.giveBack(pending);
-      if (logFile !== undefined)
-        context.logFiles.claim(logFile, { volume, number: segment.number, epoch });
     }
   }
 }

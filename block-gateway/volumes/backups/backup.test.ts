@@ -37,7 +37,7 @@ describe('backups', () => {
       folder: '/log',
       clock,
       random: seededRandom(1),
-      settings: { ...smallSettings, segmentBytes: 64 * 1024, logFileBytes: 128 * 1024 },
+      settings: { ...smallSettings, segmentBytes: 64 * 1024 },
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',

@@ -196,7 +196,6 @@ async function shipPoints(
 
 function describe({ source: { head, context }, request }: Attempt) {
   const { sealed = false, mirror = false, retentionS = 0, qos = {} } = head;
-  const durability = head.durabilityChosen === true ? head.durability : undefined;
   return {
     version: 2,
     name: request.name ?? '',
@@ -204,7 +203,7 @@ function describe({ source: { head, context }, request }: Attempt) {
     volumeName: request.volumeName ?? head.name,
     project: head.project,
     createdUs: Math.floor(context.clock.latestUs()),
-    settings: { sealed, mirror, retentionS, qos, durability },
+    settings: { sealed, mirror, retentionS, qos },
     attachments: request.whole?.attachments ?? [],
   } as const;
 }

@@ -53,12 +53,11 @@ export async function restoreOriginal(
 
 /** They apply once the volume is whole, so that its history has no half-restored state. */
 export function originalSettings({ settings }: Manifest, clock: Clock): Partial<VolumeHead> {
-  const { sealed, mirror, retentionS, qos, durability } = settings;
+  const { sealed, mirror, retentionS, qos } = settings;
   return {
     qos,
     ...(sealed && { sealed }),
     ...(mirror && { mirror }),
     ...(retentionS > 0 && { retentionS, keptSinceUs: clock.latestUs() }),
-    ...(durability !== undefined && { durability, durabilityChosen: true }),
   };
 }

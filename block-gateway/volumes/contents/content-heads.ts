@@ -1,6 +1,6 @@
 /** Changes the head of a content, open or closed. All IDs here are content IDs. */
 import { Failure, isFailure, randomUuid } from '#common';
-import { type Durability, noHolder, type VolumeHead } from '../../engine/head/head.ts';
+import { noHolder, type VolumeHead } from '../../engine/head/head.ts';
 import { changeHead, findHead, missingVolume } from '../../engine/head/head-row.ts';
 import { raiseEpoch } from '../../engine/head/raise-epoch.ts';
 import type { Router } from '../holder/router.ts';
@@ -35,11 +35,7 @@ export class ContentHeads {
   }
 
   /** Goes through the open volume, if there is one, so that the change applies immediately. */
-  async alter(
-    id: string,
-    change: (head: VolumeHead) => VolumeHead,
-    durability?: Durability,
-  ): Promise<VolumeHead> {
+  async alter(id: string, change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     checkReady(await this.get(id));
     let isOpen = this.held.has(id);
     if (!isOpen) {
@@ -51,7 +47,7 @@ export class ContentHeads {
       });
       if (!isOpen) return head;
     }
-    return await this.held.within(id, (volume) => volume.change(change, durability));
+    return await this.held.within(id, (volume) => volume.change(change));
   }
 
   /** Runs `work` while the volume is closed and all of its writes are stored. */

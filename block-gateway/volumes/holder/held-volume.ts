@@ -8,7 +8,7 @@ import type { MovableConnection, TransmissionTerms } from '../../nbd/exports.ts'
 import type { NbdWriter } from './router.ts';
 import type { SessionConnection } from './sessions.ts';
 
-type State = 'id' | 'epoch' | 'head' | 'sizeBytes' | 'isReplicated' | 'failed' | 'ended';
+type State = 'id' | 'epoch' | 'head' | 'sizeBytes' | 'failed' | 'ended';
 type Calls =
   'flush' | 'settle' | 'change' | 'isWaitingForSpace' | 'isCleaning' | 'close' | 'discard';
 

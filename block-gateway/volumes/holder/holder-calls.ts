@@ -68,7 +68,7 @@ export function holderCalls(parts: HolderParts): HolderCalls {
     async change(head, change) {
       if (change.sealed === true) await close(head);
       const changed = (present: VolumeHead) => changedHead(present, change, context);
-      return await heads.alter(head.id, changed, change.durability);
+      return await heads.alter(head.id, changed);
     },
     rekey: async (head, keyId) =>
       await heads.alter(head.id, await newKey(context.keys, head, keyId)),

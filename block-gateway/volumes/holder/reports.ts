@@ -4,9 +4,9 @@
  */
 import { inParallel, isFailure, unlessLate } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
-import { withDefaultDurability } from '../../engine/head/durability.ts';
 import {
   type Durability,
+  durabilityOf,
   nextSegmentOf,
   type VolumeHead,
   type VolumeSpace,
@@ -114,12 +114,11 @@ export function volumeReports(context: EngineContext, router: () => Router): Rep
     });
     const activity = combine(answers, query);
     const volumes = heads.map((head): VolumeReport => {
-      const isClosed = head.gateway === '';
       const traffic = activity.trafficOf(volumeIdOf(head));
       return {
         id: volumeIdOf(head),
         sizeBytes: head.sizeBytes,
-        durability: (isClosed ? withDefaultDurability(head, context.cluster) : head).durability,
+        durability: durabilityOf(head),
         oldestMs: oldestInstantMs(head, clock.earliestUs() / 1000),
         space: spaceAtRest(head) ?? activity.spaceOf(head),
         deletedParents: (parents.get(head.id) ?? []).map(deletedParentOf),

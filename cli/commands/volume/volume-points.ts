@@ -150,7 +150,7 @@ export const retentionOption = (): Option =>
 export const durabilityOption = (): Option =>
   new Option(
     '--durability <kind>',
-    'whether a flush waits for the local disk or for the replicas (default: replicated once the data survives the loss of a disk)',
+    'two names of the same: a flush waits for a majority of the replicas',
   ).choices(['local', 'replicated']);
 
 export const scheduleOption = (): Option =>
@@ -162,7 +162,7 @@ export const scheduleOption = (): Option =>
 function setCommand(): Command {
   return commandOnVolume(
     'set',
-    'change the name, limits, snapshot schedule, retention or durability of a volume',
+    'change the name, limits, snapshot schedule or retention of a volume',
   )
     .option('--name <name>', 'a new name')
     .option('--iops <n>', 'requests per second', integerArgument(1, 10_000_000))

@@ -247,7 +247,11 @@ export const volumeFields = {
       asks: (wanted, present = 0) => wanted < present && 'older points in time are lost',
     },
   ),
-  durability: field('What a flush waits for', oneOf(['local', 'replicated'])),
+  durability: field(
+    'Two names of the same: a flush waits for a majority of the replicas',
+    oneOf(['local', 'replicated']),
+    { isMet: () => true },
+  ),
   encrypt: field(
     'The name of its encryption key, such as default',
     text((typed) => {

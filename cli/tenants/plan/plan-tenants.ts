@@ -92,9 +92,9 @@ function planVolumes(plan: Plan, project: string, { volumes }: Project): void {
       plan.refuse(volumes, name, `the new volume ${name} needs a size`);
     const { changed, details, asks } = plan.compare(volumeFields, wanted, present);
     if (present !== undefined && details.length === 0) continue;
-    const { size, encrypt, durability, retention: retentionS } = changed;
+    const { size, encrypt, retention: retentionS } = changed;
     const snapshots = changed.snapshots && formatCounts(changed.snapshots);
-    const settings = { snapshots, retentionS, durability };
+    const settings = { snapshots, retentionS };
     const volume = present && cloud.volumeIds.get(present);
     plan.changes.push({
       ...{ action: present ? 'change' : 'create', kind: 'volume', name: `${project}:${name}` },

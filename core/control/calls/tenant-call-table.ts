@@ -36,7 +36,7 @@ export interface VolumeSettings {
   readonly size: number;
   readonly snapshots: string;
   readonly retention_s: number;
-  /** Null for the cluster's default. */
+  /** Releases up to 0.7 report what a user chose. */
   readonly durability: 'local' | 'replicated' | null;
   readonly key: string | null;
   readonly has_limits: boolean;

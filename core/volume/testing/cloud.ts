@@ -29,7 +29,6 @@ export interface VolumeCloud {
   readonly engine: MemoryEngine;
   readonly forServers: ServerVolumes;
   readonly forOperator: BlockStorage['forOperator'];
-  readonly recordLocalDurability: BlockStorage['recordLocalDurability'];
   readonly scheduler: BlockStorage['scheduler'];
   readonly keptData: BlockStorage['keptData'];
   /** A test changes them as a restart with other settings would. */
@@ -213,7 +212,6 @@ export async function startVolumeCloud(
     settled,
     forServers: made.forServers,
     forOperator: made.forOperator,
-    recordLocalDurability: made.recordLocalDurability,
     scheduler: made.scheduler,
     keptData: made.keptData,
     credentials: made.credentials,

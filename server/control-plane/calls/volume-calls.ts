@@ -25,7 +25,7 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
       const project = await ownerOf(parts, request.project);
       await parts.records.refuseCreation();
       await checkNameFree(parts, request.name, project);
-      const { size, encrypt, retentionS, durability, snapshots } = request;
+      const { size, encrypt, retentionS, snapshots } = request;
       const schedule = parts.records.prepareSchedule(snapshots);
       if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
       const more = {
@@ -34,7 +34,6 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
           ? {}
           : { encryption: { keyId: encrypt, cipher: 'aes-256-xts' as const } }),
         ...(retentionS === undefined ? {} : { retentionS }),
-        ...(durability === undefined ? {} : { durability }),
       };
       return await withSource(parts, request, report, async (source) => {
         const created = await volumes.create({ name: request.name, project, ...more, ...source });
@@ -100,7 +99,7 @@ async function listSettings(
     all.push({
       ...{ id, name, size: info?.sizeBytes ?? sizeBytes, retention_s: info?.retentionS ?? 0 },
       snapshots: (await records.findSchedule(id))?.keep ?? 'none',
-      durability: info?.durabilityChosen === true ? info.durability : null,
+      durability: null,
       key: info?.encryption?.keyId ?? null,
       has_limits: Object.keys(info?.qos ?? {}).length > 0,
     });

@@ -17,7 +17,6 @@ import { findMemberId } from '#membership/folder/member-id';
 import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
 import { addressOf, portalOf } from '#membership/ports';
 import type { Cluster } from '#quorum';
-import { writeLogFloor } from '#storage-node';
 import type { TlsIdentity } from '#wire';
 import { allowGuestAccess, hostSocketOf } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
@@ -68,7 +67,6 @@ export async function openGateway(
     cluster: traits,
     findMember: (gateway) => findMember?.(gateway),
     ...local,
-    freeBytesMin: context.settings.storage.reserveBytes * writeLogFloor,
     memory,
     // Without shared memory there is no koffi to pass sockets with, or no Linux.
     workers: memory && workers,
@@ -128,8 +126,6 @@ export async function openGateway(
       isMember = true;
       routing?.resolve();
     },
-    // A ring change must not wait for uploads.
-    follow: async () => void volumes.defaultDurability.apply(),
     exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
     iscsiAttachments: async (volume) => (await iscsi.promise).attachmentsOf(volume),
     restoreIscsi: async (...call) => (await iscsi.promise).restore(...call),

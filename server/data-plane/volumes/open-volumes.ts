@@ -31,14 +31,14 @@ export async function openVolumes(
     certificates: parts.certificates,
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
-    traits: gatewayClusterTraits(membership, folder),
+    traits: gatewayClusterTraits(membership),
     isRestoring: restoringCheck(parts, context.random),
     isDiskAt: control.isDiskAt,
     projects: exportAccess(parts, context, opened),
     workers: volumeWorkers(context),
   };
   const gateway = await openGateway(gatewayParts, context, opened);
-  membership.followedBy([cluster, workers, replicator, gateway]);
+  membership.followedBy([cluster, workers, replicator]);
   startVolumeExpiry(gateway.volumes, parts, context, opened);
   const service = { objects: parts.objects, serviceProject: control.serviceProject };
   const steps = { markInternalContainers: () => markInternalContainers(service) };

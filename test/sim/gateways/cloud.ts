@@ -42,7 +42,6 @@ export class Cloud {
     // Long-lived segments produce long journals.
     const settings = {
       ...settingsOf(random),
-      logFileBytes: 256 * 1024,
       idleSealMs: 2000,
       writeBackMs: 10_000,
       closeTimeoutMs: 30_000,
@@ -91,7 +90,6 @@ export class Cloud {
     });
   }
 
-  /** Uses the default durability. */
   async newVolume({ sectors }: VolumeModel): Promise<string> {
     const wanted = {
       id: randomUuid(this.random),

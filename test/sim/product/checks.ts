@@ -105,12 +105,11 @@ function describeFiles(drives: readonly Drive[]): string {
 }
 
 /** 128 MiB by default. Larger files buy speed with space, such as with zeroes ahead of a log. */
-function fixedBytesOf({ settings: { storage, gateway } }: Blueprint): number {
+function fixedBytesOf({ settings: { storage } }: Blueprint): number {
   const defaults = settingsOf({});
   const factors = [
     storage.logFileBytes / defaults.storage.logFileBytes,
     storage.logAheadBytes / defaults.storage.logAheadBytes,
-    gateway.logFileBytes / defaults.gateway.logFileBytes,
   ];
   return 128 * mib * Math.max(1, ...factors);
 }

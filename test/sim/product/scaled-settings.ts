@@ -65,11 +65,8 @@ export function drawSettings(random: Random): { scaled: SettingValues; hasDefaul
 export function resolveContradictions(values: SettingValues): void {
   // The smallest disk has 4 GiB, and would be full from the start.
   if (Number(values['storage.reserveBytes']) > 2 ** 31) values['storage.reserveBytes'] = 2 ** 31;
-  const { replicator, proxy, gateway } = settingsSections;
+  const { replicator, proxy } = settingsSections;
   const graceMs = Number(values['replicator.orphanGraceMs'] ?? replicator.orphanGraceMs.default);
   if (2 * Number(values['proxy.bodyDurationMsMax'] ?? proxy.bodyDurationMsMax.default) > graceMs)
     values['proxy.bodyDurationMsMax'] = Math.floor(graceMs / 2);
-  const segmentBytes = Number(values['gateway.segmentBytes'] ?? gateway.segmentBytes.default);
-  if (Number(values['gateway.logFileBytes'] ?? gateway.logFileBytes.default) < 1.5 * segmentBytes)
-    values['gateway.logFileBytes'] = 2 * segmentBytes;
 }

@@ -84,7 +84,6 @@ export async function startSimulatedCloud(
     forServers: storage.forServers,
     forOperator: storage.forOperator,
     mirrors: storage.mirrors,
-    recordLocalDurability: storage.recordLocalDurability,
     scheduler: storage.scheduler,
     credentials: storage.credentials,
     keptData: storage.keptData,

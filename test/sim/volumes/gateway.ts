@@ -158,7 +158,7 @@ export class Gateway {
     life?.net.hangUp();
   }
 
-  /** Fails writes to the write-log disk for `forMs`, or until the next power loss. */
+  /** Fails writes to the gateway's own disk for `forMs`, or until the next power loss. */
   async breakLog(forMs: number): Promise<void> {
     const { faults } = this.disk;
     faults.before = (operation) => {

@@ -58,7 +58,7 @@ export class Guest {
   async start(): Promise<void> {
     const { volume, moments, time, gateway } = this.parts;
     const takeOver = time.after(gateway.takeOverMs, () => {
-      if (volume.durability === 'replicated') volume.doubt();
+      volume.doubt();
     });
     await this.disk.ready;
     takeOver.cancel();

@@ -110,7 +110,7 @@ export class Operations {
     const known = this.known({ content: new Content(sectors) });
     const home = this.one(gateways);
     if (home === undefined) return;
-    const { id, number, durability, retentionS } = known;
+    const { id, number, retentionS } = known;
     const isFilled = random.below(3) > 0;
     const stamp = known.nextStamp();
     async function* stream() {
@@ -121,7 +121,6 @@ export class Operations {
         id,
         name: `v${number}`,
         project,
-        durability,
         retentionS,
         sizeBytes: sectors * sectorBytes,
         ...(isFilled ? { from: { stream: stream() } } : {}),
@@ -149,7 +148,6 @@ export class Operations {
       moments,
       ...more,
       home,
-      durability: random.below(4) === 0 ? 'replicated' : 'local',
       retentionS: more.retentionS ?? (random.below(4) === 0 ? 0 : 3600),
     });
   }
@@ -312,12 +310,12 @@ export class Operations {
     const point = this.one([undefined, ...volume.points.values()]);
     const end = volume.beginPoint();
     const created = this.known({ content: new Content(0), home: volume.home });
-    const { id, number, durability, retentionS } = created;
+    const { id, number, retentionS } = created;
     const from = { volume: volume.id, ...(point === undefined ? {} : { snapshot: point.id }) };
     const what = `clone ${number} of volume ${volume.number} ${point?.id ?? 'as it is'}`;
     const at = { id, home: volume.home, stays: point === undefined };
     const outcome = await controllers.operate(what, at, (service) =>
-      service.create({ id, name: `v${number}`, project, durability, retentionS, from }),
+      service.create({ id, name: `v${number}`, project, retentionS, from }),
     );
     const now = end();
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
@@ -352,7 +350,7 @@ export class Operations {
     const points = [...volume.points.values()];
     const point = this.one(points);
     if (point === undefined) return;
-    const { id, number, durability, retentionS, home, sectors } = volume;
+    const { id, number, retentionS, home, sectors } = volume;
     const replace = { id: randomUuid(random), snapshots: points.map((one) => one.id) };
     const keep = random.below(3) === 0 ? 'old' : 'new';
     await this.apart(volume, async () => {
@@ -363,7 +361,6 @@ export class Operations {
           id,
           name: `v${number}`,
           project,
-          durability,
           retentionS,
           replace,
           sizeBytes: sectors * sectorBytes,

@@ -11,8 +11,6 @@ export function settingsOf(random: Random): BlockGatewaySettings {
   return {
     ...defaultsOf(blockGatewaySettings),
     segmentBytes,
-    logFileBytes: 2 * segmentBytes,
-    logFilesMax: one(4, 12, 32),
     segmentBuffersMax: one(8, 24),
     segmentBuffersKept: 4,
     volumeSegmentsMax: one(4, 12),

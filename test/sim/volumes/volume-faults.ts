@@ -210,7 +210,7 @@ export class VolumeFaults {
     await cutLinks(this.parts, [gateway], cut, forMs);
   }
 
-  /** Fails the write log, partitions the gateway and ends its guests, so that closes fail. */
+  /** Fails the gateway's disk, partitions the gateway and ends its guests, so that closes fail. */
   private async log(forMs: number): Promise<void> {
     const { random, machines, gateways, tenants, note } = this.parts;
     const gateway = this.some(gateways);

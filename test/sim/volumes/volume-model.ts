@@ -23,7 +23,6 @@ export const retainedMs = 60_000;
 export class VolumeModel {
   readonly id: string;
   readonly number: number;
-  readonly durability: 'local' | 'replicated';
   readonly retentionS: number;
   content: Content;
   /** The gateway that its guests connect to. */
@@ -58,7 +57,6 @@ export class VolumeModel {
     readonly home: Gateway;
     readonly content: Content;
     readonly origin?: Bounds;
-    readonly durability?: 'local' | 'replicated';
     readonly retentionS?: number;
   }) {
     this.id = parts.id;
@@ -67,7 +65,6 @@ export class VolumeModel {
     this.home = parts.home;
     this.content = parts.content;
     this.origin = parts.origin;
-    this.durability = parts.durability ?? 'local';
     this.retentionS = parts.retentionS ?? 0;
   }
 

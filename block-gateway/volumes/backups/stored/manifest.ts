@@ -2,7 +2,6 @@
 import { hash } from 'node:crypto';
 import { Failure } from '#common';
 import { Fields, headFailure, type Json, parseObject } from '../../../engine/fields.ts';
-import type { Durability } from '../../../engine/head/head.ts';
 import { decodeQos, type VolumeQos } from '../../../engine/qos.ts';
 import { volumeBytesMax } from '../../../engine/units.ts';
 import type { BackupStore, Reading } from '../backup-types.ts';
@@ -42,7 +41,6 @@ export interface Manifest extends SavedPoint {
     readonly mirror: boolean;
     readonly retentionS: number;
     readonly qos: VolumeQos;
-    readonly durability: Durability | undefined;
   };
   /** By size, and then by age. */
   readonly snapshots: readonly SavedPoint[];
@@ -105,9 +103,6 @@ function decodeManifest(stored: Buffer): AnyManifest | number {
   if (version > 2) return version;
   const fields = checkedFields(json);
   const settings = new Fields(fields.object('settings') ?? {});
-  const durability = settings.maybeText('durability');
-  if (durability !== undefined && durability !== 'local' && durability !== 'replicated')
-    throw headFailure('durability');
   return {
     version: 2,
     ...decodePoint(fields),
@@ -124,7 +119,6 @@ function decodeManifest(stored: Buffer): AnyManifest | number {
       mirror: settings.flag('mirror'),
       retentionS: settings.whole('retentionS'),
       qos: decodeQos(settings.object('qos') ?? {}),
-      durability,
     },
     snapshots: fields.list('snapshots').map((one) => decodePoint(new Fields(one))),
     attachments: fields.texts('attachments'),
