@@ -26,6 +26,7 @@ import {
   benchAged,
   checkAgedOptions,
 } from './volumes/aged-command.ts';
+import { costsCommand } from './volumes/cost-command.ts';
 import {
   bounds,
   type ObjectWorkload,
@@ -91,6 +92,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
         },
       ),
   );
+  program.addCommand(costsCommand(print, log));
   program.addCommand(
     volumeOptions(objectOptions(commonOptions(new Command('compare'))))
       .description(

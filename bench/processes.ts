@@ -88,6 +88,14 @@ export async function costOf(pids: readonly number[], load: () => Promise<void>)
   return 1000 * used();
 }
 
+/** What the processes have written to disks since they started. */
+export function writtenBytesOf(pids: Iterable<number>): number {
+  let bytes = 0;
+  for (const pid of pids)
+    bytes += Number(/^write_bytes: (\d+)/m.exec(readProcessFile(pid, 'io'))?.[1] ?? 0);
+  return bytes;
+}
+
 /** Busy seconds of all processors since boot, including interrupts and steal time. */
 function busyS(): number {
   const fields =

@@ -261,10 +261,15 @@ class Run {
   private async volumes(): Promise<void> {
     const span = `--size=${Math.min(1024, Math.ceil((4 * this.options.size) / mib))}m`;
     const sequential = `--bs=1m --iodepth=16 ${span}`;
+    // Each round takes other pages, or it would find all of them in a cache.
+    const pages = `--bs=4k --randrepeat=0 --norandommap ${span}`;
     const jobs = {
       'volume, sequential write, MiB': `--rw=write ${sequential} --end_fsync=1`,
       'volume, sequential read, MiB': `--rw=read ${sequential}`,
+      'volume, 4 KiB read, depth 32': `--rw=randread ${pages} --iodepth=32 --io_size=64m`,
+      'volume, 4 KiB read, depth 1': `--rw=randread ${pages} --io_size=16m`,
       'volume, 4 KiB with a flush': `--rw=randwrite --bs=4k --fsync=1 ${span} --io_size=8m`,
+      'volume, 4 KiB write, depth 32': `--rw=randwrite ${pages} --iodepth=32 --io_size=32m --end_fsync=1`,
     };
     const stores = this.stores.filter(({ volume }) => volume !== undefined);
     const [[write = '', fill = ''] = []] = Object.entries(jobs);
@@ -321,5 +326,6 @@ function medianOf(rounds: readonly (Figures | undefined)[]): Figures | null {
     per_s: of('per_s'),
     p99_ms: of('p99_ms'),
     bytes_between_nodes: of('bytes_between_nodes'),
+    disk_bytes: of('disk_bytes'),
   };
 }

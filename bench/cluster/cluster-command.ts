@@ -106,14 +106,23 @@ export function clusterCommand(print: (text: string) => void, log: (line: string
 
 /** A ratio is the processor time of Pileus with replicas, divided by that of the line's store. */
 export function renderCluster(rows: readonly ClusterRow[]): string {
-  const heads = ['medians', 'store', 'CPU ms', 'ratio', 'per s', 'p99 ms', 'bytes between nodes'];
+  const heads = [
+    'medians',
+    'store',
+    'CPU ms',
+    'ratio',
+    'per s',
+    'p99 ms',
+    'bytes between nodes',
+    'disk bytes',
+  ];
   const lines = rows.flatMap(({ name, stores }) =>
     Object.entries(stores).map(([store, figures], at) => {
       const label = [at === 0 ? name : '', store];
       if (figures === null) return [...label, 'failed'];
-      const { cpu_ms, per_s, p99_ms, bytes_between_nodes } = figures;
+      const { cpu_ms, per_s, p99_ms, bytes_between_nodes, disk_bytes } = figures;
       const ratio = store === 'Pileus' ? undefined : (stores.Pileus?.cpu_ms ?? 0) / cpu_ms;
-      const cells = [cpu_ms, ratio, per_s, p99_ms, bytes_between_nodes];
+      const cells = [cpu_ms, ratio, per_s, p99_ms, bytes_between_nodes, disk_bytes];
       return [...label, ...cells.map((value) => (value === undefined ? '' : renderFigure(value)))];
     }),
   );

@@ -5,7 +5,7 @@ import { Failure } from '#common';
 import { runTool } from '#common/system/tools';
 import { ObjectBench } from '../object-bench.ts';
 import { objectPreset } from '../presets.ts';
-import { watchLoad } from '../processes.ts';
+import { readProcesses, watchLoad, withDescendants, writtenBytesOf } from '../processes.ts';
 import { bucketOf, type Client, clientEnvironment, clients } from '../transfers/clients.ts';
 import type { Contender, Network } from './nodes.ts';
 
@@ -17,6 +17,8 @@ export interface Figures {
   readonly p99_ms?: number | undefined;
   /** For each byte of the clients. */
   readonly bytes_between_nodes?: number | undefined;
+  /** On all disks, for each byte of the clients. */
+  readonly disk_bytes?: number | undefined;
 }
 
 export interface Stage {
@@ -48,12 +50,15 @@ export async function measure(
   load: () => Promise<Work>,
 ): Promise<Figures> {
   const before = network.bytesBetweenNodes();
+  const family = withDescendants(readProcesses(), pids);
+  const writtenBefore = writtenBytesOf(family);
   const { result, machine } = await watchLoad({ location: { pids }, settleS: 0.25 }, load);
   return {
     cpu_ms: (1000 * (machine.serverCpuS ?? 0)) / result.units,
     per_s: result.units / machine.elapsedS,
     p99_ms: result.p99Ms,
     bytes_between_nodes: (network.bytesBetweenNodes() - before) / result.bytes,
+    disk_bytes: (writtenBytesOf(family) - writtenBefore) / result.bytes,
   };
 }
 

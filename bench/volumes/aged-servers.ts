@@ -5,7 +5,13 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { pollUntil, systemClock } from '#common';
 import { readProcessFile } from '#common/system/processes';
-import { bytesOnDisk, readProcesses, runProgram, withDescendants } from '../processes.ts';
+import {
+  bytesOnDisk,
+  readProcesses,
+  runProgram,
+  withDescendants,
+  writtenBytesOf,
+} from '../processes.ts';
 import {
   memberPids,
   pileus,
@@ -153,7 +159,7 @@ function countersOf(server: AgedServer): Counters {
     const io = readProcessFile(pid, 'io');
     cpuS += processes.get(pid)?.cpuS ?? 0;
     readCalls += Number(/^syscr: (\d+)/m.exec(io)?.[1] ?? 0);
-    writtenBytes += Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0);
+    writtenBytes += writtenBytesOf([pid]);
   }
   return { cpuS, readCalls, writtenBytes };
 }
