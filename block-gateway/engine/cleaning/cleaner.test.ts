@@ -13,9 +13,9 @@ describe('a volume that is overwritten at random', () => {
     const fresh = await aged.scan();
     const before = aged.io.putBytes;
     expect(await aged.overwrite(3 * pages)).toBeLessThan(2.1);
-    expect(aged.volume.stats().extents).toBeLessThan(pages * 0.7);
+    expect(aged.volume.stats().extents).toBeLessThan(pages * 0.85);
     await aged.idle(60);
-    expect((aged.io.putBytes - before) / (3 * aged.sizeBytes)).toBeLessThan(3);
+    expect((aged.io.putBytes - before) / (3 * aged.sizeBytes)).toBeLessThan(2.5);
     expect(aged.space).toBeLessThan(1.25);
     expect(aged.volume.space().storedBytes).toBeCloseTo(aged.space * aged.sizeBytes, -5);
     expect(await aged.volume.isCleaning()).toBe(false);
@@ -41,7 +41,7 @@ describe('a volume that is overwritten at random', () => {
     await aged.reopen();
     expect(await aged.volume.isCleaning()).toBe(true);
     await aged.idle(60);
-    expect(aged.space).toBeLessThan(1.1);
+    expect(aged.space).toBeLessThan(1.25);
   });
 
   test('slows its guest, without a stall, when the cleaner is slow', async () => {
@@ -81,11 +81,31 @@ describe('a volume that is overwritten at random', () => {
     blobs.read = (id, ...range) =>
       id === lost ? Promise.reject(new Failure('corrupt', 'blob-corrupt', '')) : read(id, ...range);
     await aged.idle(60);
-    expect(aged.space).toBeLessThan(1.15);
+    expect(aged.space).toBeLessThan(1.25);
     expect(contents.has(lost ?? '')).toBe(true);
     blobs.read = read;
     expect((await aged.scan()).wrong).toEqual([]);
   });
+});
+
+test.each([
+  { pauseS: 5, isClosed: false, count: pages / 16 },
+  { pauseS: 60, isClosed: true, count: pages / 16 },
+  { pauseS: 10, isClosed: false, count: pages / 2 },
+])('cleaning at most doubles the writes of a guest that pauses: %o', async (how) => {
+  const aged = await AgedVolume.filled(pages);
+  let written = 0;
+  const before = aged.io.putBytes;
+  while (written < 3 * aged.sizeBytes) {
+    await aged.overwrite(how.count);
+    written += how.count * page;
+    await aged.idle(how.pauseS);
+    if (how.isClosed) await aged.reopen();
+    // With headers and checkpoints, which are large beside the segments of this test.
+    expect((aged.io.putBytes - before) / written).toBeLessThan(2.15);
+    expect(aged.space).toBeLessThan(1.9);
+  }
+  expect((await aged.scan()).wrong).toEqual([]);
 });
 
 test('a few overwrites are left alone, until their range has been read in order often', async () => {

@@ -13,6 +13,7 @@ import type { Segment } from '../segments/segments.ts';
 import type { SpaceFreer } from '../segments/space-freer.ts';
 import { sectorBytes } from '../units.ts';
 import type { WriteThrottle } from '../write-throttle.ts';
+import { scatteredBytesOf } from './budget.ts';
 import { type Census, isShared, takeCensus } from './census.ts';
 import { GuestActivity } from './guest-activity.ts';
 import type { MoveHooks, Mover, MoverOptions } from './mover.ts';
@@ -94,10 +95,15 @@ export class Cleaner implements SegmentListener {
     this.resume?.();
   }
 
-  onStored({ segment, usedBytes }: PendingSegment): void {
-    if (segment.hasMovedData !== true) this.policy.noteWritten(usedBytes);
+  get budgetBytes(): number | undefined {
+    return this.policy.budgetBytes;
+  }
+
+  onStored(pending: PendingSegment): void {
+    if (pending.segment.hasMovedData !== true)
+      this.policy.noteWritten(pending.usedBytes, scatteredBytesOf(pending));
     // A step may be in a long read or pause, and the guest must not outrun it meanwhile.
-    if (this.census !== undefined && this.isPending) this.throttle(this.count());
+    if (this.isPending) this.throttle(this.count());
     this.wake();
   }
 

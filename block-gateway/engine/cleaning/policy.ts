@@ -9,7 +9,9 @@
  *   7. Once the guest is quiet, the fragments that this lap has left, without the data around them.
  *   8. What a deleted parent lends, on request.
  *   9. Once the guest is quiet, the emptiest segments.
+ * Of these, 3, 5 and 9 wait for the budget, which 1 and 2 may overdraw.
  */
+import { sumOf } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { SharedCopies } from '../head/head.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
@@ -18,6 +20,7 @@ import type { VolumeState } from '../reading/reader.ts';
 import type { Segment } from '../segments/segments.ts';
 import { pageBytes, sectorBytes } from '../units.ts';
 import type { Writer } from '../writer.ts';
+import { Budget } from './budget.ts';
 import { type Census, type CensusView, emptiestOf, excessOf, isShared } from './census.ts';
 import type { GuestActivity } from './guest-activity.ts';
 import { GuestDebt } from './guest-debt.ts';
@@ -80,6 +83,8 @@ export class CleaningPolicy {
   private readonly options: PolicyOptions;
   readonly turnover: Turnover;
   private readonly debt: GuestDebt;
+  /** Unknown until the first census if the last holder has not recorded it. */
+  private budget: Budget | undefined;
   /** The batches of copied shared data, oldest first. The head has only their sum. */
   private copies: readonly (SharedCopies & { readonly isGathered?: boolean })[];
   private readonly lap: Lap;
@@ -105,7 +110,9 @@ export class CleaningPolicy {
     this.lap = lap();
     this.ownLaps = { rolling: lap(), gathering: lap(), borrowed: lap() };
     this.turnover = new Turnover(options);
-    const { sharedCopies } = headWriter.now;
+    const { sharedCopies, space, epoch } = headWriter.now;
+    if (space?.epoch === epoch - 1 && space.cleaningBytes !== undefined)
+      this.budget = new Budget(space.cleaningBytes, space.liveBytes);
     this.copies = sharedCopies === undefined ? [] : [sharedCopies];
     this.debt = new GuestDebt(options.writer);
   }
@@ -142,11 +149,18 @@ export class CleaningPolicy {
     return (this.quietDead + extra) * liveBytes + this.segmentBytes / 2;
   }
 
+  /** What is left of the budget, for the next holder. */
+  get budgetBytes(): number | undefined {
+    return this.budget && Math.max(0, Math.floor(this.budget.bytes));
+  }
+
   /** Records stored data of the guest. */
-  noteWritten(bytes: number): void {
-    const debt = this.due.busy + bytes / (this.quietDead + lapWrites);
-    this.due.busy = Math.min(debt, this.lapDebtMax);
-    if (this.agedBytes !== undefined) this.agedBytes += bytes;
+  noteWritten(bytes: number, scatteredBytes: number): void {
+    const { budget } = this;
+    if (budget !== undefined) budget.bytes += scatteredBytes;
+    const debt = this.due.busy + scatteredBytes / (this.quietDead + lapWrites);
+    this.due.busy = budget?.hasSurplus === true ? Math.min(debt, this.lapDebtMax) : 0;
+    if (this.agedBytes !== undefined) this.agedBytes += scatteredBytes;
     this.ungatheredBytes += bytes;
     // Twice the pace of quiet laps, since this one cannot catch up at once.
     const rolling = this.due.rolling + (2 * bytes) / Math.max(this.quietDead, shortLife);
@@ -199,15 +213,25 @@ export class CleaningPolicy {
 
   next(census: Census): Task {
     const { guest, context } = this.options;
+    // Each dead byte was overwritten once.
+    this.budget ??= new Budget(census.exclusive.deadBytes, this.liveBytes);
+    const { budget } = this;
+    budget.noteLive(this.liveBytes);
+    const paid = (task: Task) => {
+      budget.bytes -= Math.min(bytesOf(task), this.segmentBytes);
+      return task;
+    };
+    const canPay = budget.bytes >= this.segmentBytes;
     this.beginLaps(census);
     const urgent = this.emptiest(census, busyDead);
-    if (urgent !== undefined) return urgent;
-    if (this.due.map > 0) return this.forMap();
+    if (urgent !== undefined) return paid(urgent);
+    if (this.due.map > 0) return paid(this.forMap());
     const { due, mayOrder } = this;
     const isBusyDue = due.busy >= this.segmentBytes;
-    if (mayOrder && isBusyDue) return this.advance('busy', this.rule(worthBytes.busy));
-    if (mayOrder && guest.isQuiet && due.quiet > 0)
-      return this.advance('quiet', this.rule(worthBytes.quiet));
+    if (mayOrder && isBusyDue) return paid(this.advance('busy', this.rule(worthBytes.busy)));
+    const isQuietDue = due.quiet > 0 && canPay;
+    if (mayOrder && guest.isQuiet && isQuietDue)
+      return paid(this.advance('quiet', this.rule(worthBytes.quiet)));
     if (mayOrder && guest.scanned.size > 0) return this.forScans();
     const isRollingDue =
       due.rolling >= this.segmentBytes && this.turnover.life <= shortLife && this.mayCopyShared();
@@ -215,13 +239,12 @@ export class CleaningPolicy {
     const isGatheringDue = due.gathering > 0 && this.mayGather();
     if (mayOrder && guest.isQuiet && isGatheringDue) return this.forGathering();
     if (mayOrder && due.borrowed > 0) return this.forBorrowed();
-    const isLapDue =
-      isBusyDue || isRollingDue || isGatheringDue || due.quiet > 0 || due.borrowed > 0;
+    const isLapDue = isBusyDue || isRollingDue || isGatheringDue || isQuietDue || due.borrowed > 0;
     const isOrderDue = isLapDue || guest.scanned.size > 0;
     if (isOrderDue && !context.storeSpace.wasFullLately) return { kind: 'later' };
     const rest = this.emptiest(census, 0);
-    if (rest === undefined) return { kind: 'none' };
-    return guest.isQuiet && !guest.isScanning ? rest : { kind: 'later' };
+    if (rest === undefined || !(canPay || isCheap(rest))) return { kind: 'none' };
+    return guest.isQuiet && !guest.isScanning ? paid(rest) : { kind: 'later' };
   }
 
   private beginLaps({ exclusive }: Census): void {
@@ -231,7 +254,9 @@ export class CleaningPolicy {
     if (liveBytes === 0)
       Object.assign(due, { busy: 0, quiet: 0, map: 0, rolling: 0, gathering: 0, borrowed: 0 });
     this.agedBytes ??= Math.max(exclusive.deadBytes, extents * pageBytes);
-    if (this.agedBytes > Math.max(this.quietDead * liveBytes, this.segmentBytes)) {
+    const isAged = this.agedBytes > Math.max(this.quietDead * liveBytes, this.segmentBytes);
+    // Half a lap frees almost nothing, so a smaller budget is left to emptying.
+    if (isAged && this.budget?.coversLap === true) {
       due.quiet = liveBytes;
       if (guest.isQuiet) this.agedBytes = 0;
       if (guest.isQuiet) this.damaged.clear();
@@ -371,3 +396,13 @@ export class CleaningPolicy {
     return { border, bytes: this.sharedCopyBytes() };
   }
 }
+
+function bytesOf(task: Task): number {
+  if (task.kind === 'order') return sumOf(task.pieces.map(({ sectors }) => sectors)) * sectorBytes;
+  if (task.kind !== 'empty') return 0;
+  return sumOf(task.segments.map(({ liveSectors }) => liveSectors)) * sectorBytes;
+}
+
+/** It frees twice what it moves, so its cost is less than what the guest wrote to cause it. */
+const isCheap = (task: Task): boolean =>
+  task.kind === 'empty' && 3 * bytesOf(task) <= sumOf(task.segments.map((one) => one.dataBytes));

@@ -80,6 +80,8 @@ export interface VolumeSpace {
   readonly pinnedBytes: number;
   /** Its own segments, live or not, and its map, before compression. Releases to 0.4 omit it. */
   readonly storedBytes?: number;
+  /** What is left of the cleaner's budget. Releases to 0.7 omit it. */
+  readonly cleaningBytes?: number | undefined;
 }
 
 /** What the cleaner has copied, before boundary `border`, of data that pins or retention hold. */
@@ -270,7 +272,9 @@ function decodeSpace(fields: Fields): VolumeSpace {
   const [liveBytes, pinnedBytes] = [fields.whole('liveBytes'), fields.whole('pinnedBytes')];
   const storedBytes = fields.maybeWhole('storedBytes');
   const stored = storedBytes === undefined ? {} : { storedBytes };
-  return { epoch: fields.whole('epoch'), liveBytes, pinnedBytes, ...stored };
+  const cleaningBytes = fields.maybeWhole('cleaningBytes');
+  const budget = cleaningBytes === undefined ? {} : { cleaningBytes };
+  return { epoch: fields.whole('epoch'), liveBytes, pinnedBytes, ...stored, ...budget };
 }
 
 function decodeCopies(fields: Fields): SharedCopies {
