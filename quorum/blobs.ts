@@ -57,6 +57,8 @@ export interface Blobs {
   open(options?: BlobOptions): Promise<ClusterBlobWriter>;
   /** Reads up to 1 MiB, and less only at the blob's end. Skips slow and corrupt replicas. */
   read(id: string, offset: number, length: number): Promise<Buffer>;
+  /** Undefined for a blob that is never read synchronously. */
+  local?(id: string): LocalBlob | undefined;
   /** Streams the range in pieces of up to 1 MiB, and reads ahead. `blobLength` saves a lookup. */
   stream(id: string, offset: number, length: number, blobLength?: number): AsyncIterable<Buffer>;
   stat(id: string): Promise<BlobRef | undefined>;
@@ -65,6 +67,12 @@ export interface Blobs {
   raiseFence(fence: Fence): Promise<void>;
   readonly fenced: FencedBlobs;
   readonly classes?: BlobClasses | undefined;
+}
+
+/** Reads a replica of this thread without waiting. It holds nothing, so it needs no closing. */
+export interface LocalBlob {
+  /** Verified bytes, valid until the next such read of any blob. Undefined if it would wait. */
+  readNow(offset: number, length: number): Buffer | undefined;
 }
 
 export interface BlobClasses {

@@ -34,6 +34,7 @@ function withoutVote(service: DeviceService): DeviceService {
       return service.connections ?? 0;
     },
     rowOwner: undefined,
+    readBlobNow: undefined,
     readRow: refuse,
     acceptRow: refuse,
     prepareRow: refuse,

@@ -17,7 +17,13 @@
 import { type Clock, Failure, isFailure } from '#common';
 import { countClientCall } from '#common/work/client-calls';
 import { type SlowCalls, slowCallMsMin } from '#common/work/slow-calls';
-import { type DeviceService, isHardDisk, type RowOwnerService, spinUpMs } from '#wire';
+import {
+  type BlobKey,
+  type DeviceService,
+  isHardDisk,
+  type RowOwnerService,
+  spinUpMs,
+} from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import { LocalTimeout, type PingWorkers } from './threads/local-timeout.ts';
@@ -99,6 +105,10 @@ export class Replica {
     const ceilingMs = Math.max(bounds.ceilingMs, settings.rowTimeoutMs / 2);
     const scan = new Latency({ ...bounds, ceilingMs });
     this.latency = { row: new Latency(bounds), scan, blob: new Latency(bounds) };
+  }
+
+  readBlobNow(key: BlobKey, offset: number, length: number): Buffer | undefined {
+    return this.parts.service.readBlobNow?.(key, offset, length);
   }
 
   usesService(service: DeviceService): boolean {

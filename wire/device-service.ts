@@ -281,6 +281,11 @@ export interface DeviceService {
    * blob's end. Other readers may share them, so they must not be modified.
    */
   readBlob(key: BlobKey, offset: number, length: number): Promise<Buffer>;
+  /**
+   * Like `readBlob` in one synchronous step, for a store of this thread. Undefined unless all of the
+   * range is in the page cache and intact. The bytes are valid until the next such call.
+   */
+  readBlobNow?: ((key: BlobKey, offset: number, length: number) => Buffer | undefined) | undefined;
   statBlob(key: BlobKey): Promise<BlobInfo | undefined>;
   /** Succeeds if the blob does not exist. */
   deleteBlob(key: BlobKey): Promise<void>;

@@ -100,10 +100,7 @@ export class Volume {
       context,
       reader: this.reader,
       sizeBytes: () => this.sizeBytes,
-      fetch: (offset, length, caching) => {
-        this.cleaner.noteScan(offset, length);
-        this.reader.ahead(offset, length, caching);
-      },
+      onScan: (offset, length) => this.cleaner.noteScan(offset, length),
     });
     this.bootSet = new BootSet({
       tables: context.tables,
@@ -160,7 +157,8 @@ export class Volume {
     const parts = { queue, uploader, flusher, checkpointer, pinning, cleaner, freer, backlog };
     this.releaser = new Releaser({ ...shared, ...parts });
     const jobs = [bootSet, cleaner, this.releaser];
-    this.closer = new Closer({ ...shared, ...parts, jobs, bootSet, space: () => this.space() });
+    const space = () => ({ ...this.space(), cleaningBytes: this.cleaner.budgetBytes });
+    this.closer = new Closer({ ...shared, ...parts, jobs, bootSet, space });
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }
 

@@ -16,6 +16,7 @@ import { BlobRepair } from './blob-repair.ts';
 import { ReplicatedBlobWriter } from './blob-writer.ts';
 import { afterTwoReleases, ChunkReaders } from './chunk-readers.ts';
 import { deleteCopy, deleteFromFormer, deleteFromHandoffs } from './delete-copy.ts';
+import { LocalReplica } from './local-replica.ts';
 import { readStream } from './read-stream.ts';
 import { ReplicatedFencedBlobs } from './replicated-fenced-blobs.ts';
 
@@ -34,6 +35,10 @@ export class ReplicatedBlobs implements Blobs {
     this.reader = new BlobReader(core, this.repair, this.classes);
     this.fences = new Fences(core);
     this.fenced = new ReplicatedFencedBlobs(core, this.repair, this.classes);
+  }
+
+  local(id: string): LocalReplica {
+    return new LocalReplica(this.core, this.classes, id);
   }
 
   async put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {

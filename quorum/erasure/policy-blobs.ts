@@ -1,6 +1,6 @@
 /** Replicated and erasure-coded blobs. The writer chooses the kind, and the ID records it. */
 import type { Fence } from '#wire';
-import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
+import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter, LocalBlob } from '../blobs.ts';
 import { stemDigits } from './code.ts';
 
 export class PolicyBlobs implements Blobs {
@@ -26,6 +26,10 @@ export class PolicyBlobs implements Blobs {
 
   read(id: string, offset: number, length: number): Promise<Buffer> {
     return this.of(id).read(id, offset, length);
+  }
+
+  local(id: string): LocalBlob | undefined {
+    return this.of(id).local?.(id);
   }
 
   stream(id: string, offset: number, length: number, blobLength?: number): AsyncIterable<Buffer> {

@@ -7,6 +7,8 @@ import { crc32c } from '#common';
 import { blockBytes } from './block-sums.ts';
 
 const pageBytes = 4096;
+/** A longer read verifies whole blocks. */
+export const pagedReadBytesMax = 16 * 1024;
 const pagesOfBlock = blockBytes / pageBytes;
 /** For each block: the complement of its own checksum, which marks it as known, and its pages'. */
 const wordsOfBlock = 1 + pagesOfBlock;

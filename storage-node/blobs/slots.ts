@@ -26,6 +26,8 @@ export interface FreeSlot {
 interface OpenSlot {
   readonly slot: number;
   readonly opening: Promise<DiskFile>;
+  /** Set by its first use. */
+  file?: DiskFile;
   pins: number;
   onIdle: (() => Promise<void>) | undefined;
 }
@@ -235,10 +237,16 @@ export class Slots {
   async use<T>(slot: number, work: (file: DiskFile) => Promise<T>): Promise<T> {
     const open = this.pinned(slot);
     try {
-      return await work(await open.opening);
+      open.file = await open.opening;
+      return await work(open.file);
     } finally {
       await this.unpin(open);
     }
+  }
+
+  /** For a synchronous read. A file that is being closed is no longer found. */
+  findOpen(slot: number): DiskFile | undefined {
+    return this.closed ? undefined : this.opened.get(slot)?.file;
   }
 
   /** Reads once without evicting open files. The slot may be reused by another blob meanwhile. */

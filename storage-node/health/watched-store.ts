@@ -46,6 +46,8 @@ export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): Devi
     openBlob: async (key, options) =>
       watchedWriter(await guarded(() => store.openBlob(key, options)), requests),
     readBlob: (key, offset, length) => guarded(() => store.readBlob(key, offset, length)),
+    readBlobNow: (key, offset, length) =>
+      parts.calls.shared.isSetAside ? undefined : store.readBlobNow?.(key, offset, length),
     statBlob: (key) => guarded(() => store.statBlob(key)),
     deleteBlob: (key) => guarded(() => store.deleteBlob(key)),
     listBlobs: (request) => guarded(() => store.listBlobs(request)),

@@ -55,6 +55,7 @@ export class DeviceView {
       putBlob: (key, chunks, options) => this.toWrite()?.putBlob(key, chunks, options) ?? refuse(),
       openBlob: (key, options) => this.toWrite()?.openBlob(key, options) ?? refuse(),
       readBlob: (key, offset, length) => this.served?.readBlob(key, offset, length) ?? refuse(),
+      readBlobNow: (key, offset, length) => this.served?.readBlobNow?.(key, offset, length),
       statBlob: (key) => this.served?.statBlob(key) ?? refuse(),
       deleteBlob: (key) => this.served?.deleteBlob(key) ?? refuse(),
       listBlobs: (request) => this.served?.listBlobs(request) ?? refuse(),

@@ -19,6 +19,7 @@ export function withOlderBlobs(store: DeviceService, first: DeviceService): Devi
   };
   return {
     ...overrides,
+    readBlobNow: store.readBlobNow?.bind(store),
     readRow: store.readRow.bind(store),
     acceptRow: store.acceptRow.bind(store),
     prepareRow: store.prepareRow.bind(store),

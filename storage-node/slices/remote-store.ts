@@ -6,7 +6,14 @@ import { badRequest } from '../failures.ts';
 /** Calls whose arguments and results are plain data that the store does not retain. */
 type PlainCall = Exclude<
   keyof DeviceService,
-  'acceptRow' | 'putBlob' | 'openBlob' | 'contact' | 'uploadBytesPerMs' | 'connections' | 'rowOwner'
+  | 'acceptRow'
+  | 'readBlobNow'
+  | 'putBlob'
+  | 'openBlob'
+  | 'contact'
+  | 'uploadBytesPerMs'
+  | 'connections'
+  | 'rowOwner'
 >;
 
 export function remoteStore(threads: ThreadCalls, worker: number, handle: number): DeviceService {

@@ -87,6 +87,7 @@ export function slicedDevice(
       write(sliceOfBlob(key.id), (to) => to.putBlob(key, chunks, options)),
     openBlob: (key, options) => write(sliceOfBlob(key.id), (to) => to.openBlob(key, options)),
     readBlob: (key, offset, length) => ofBlob(key).readBlob(key, offset, length),
+    readBlobNow: (key, offset, length) => ofBlob(key).readBlobNow?.(key, offset, length),
     statBlob: (key) => ofBlob(key).statBlob(key),
     deleteBlob: (key) => ofBlob(key).deleteBlob(key),
     listBlobs: async (request) =>

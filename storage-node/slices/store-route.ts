@@ -42,6 +42,10 @@ export class StoreRoute {
       openBlob: (key, options) =>
         this.run(async (to) => this.counted(await to.openBlob(key, options))),
       readBlob: (key, offset, length) => this.run((to) => to.readBlob(key, offset, length)),
+      readBlobNow: (key, offset, length) =>
+        this.paused !== undefined || this.target instanceof Failure
+          ? undefined
+          : this.target.readBlobNow?.(key, offset, length),
       statBlob: (key) => this.run((to) => to.statBlob(key)),
       deleteBlob: (key) => this.run((to) => to.deleteBlob(key)),
       listBlobs: (request) => this.run((to) => to.listBlobs(request)),

@@ -43,6 +43,11 @@ export class BlobStates {
     return this.parts.index.decide(queue, () => this.keysOf(key), decision);
   }
 
+  /** Without a lookup in the index, so undefined also for a blob that was not used lately. */
+  cached(key: BlobKey): BlobState | undefined {
+    return this.cache.get(blobKeyText(key));
+  }
+
   committed(key: BlobKey, name = blobKeyText(key)): BlobState | undefined {
     const cached = this.cache.get(name);
     if (cached !== undefined) return cached;

@@ -44,6 +44,7 @@ import { cleanKey } from '../index/keys.ts';
 import { Admission, type Need } from '../space/admission.ts';
 import { classOfBlob, classOfRow } from '../space/reserve.ts';
 import { asDeviceFailure } from '../space/space.ts';
+import { readBlobNow } from './blobs/read-now.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
 import type { DeviceDependencies, DeviceParts } from './device-parts.ts';
 import type { DeviceIdentity } from './identity.ts';
@@ -270,6 +271,12 @@ export class DiskDevice implements DeviceStore {
     this.upkeep.noteRead();
     if (refill.active && (await blobs.stat(key)) === undefined) refill.check();
     return blobs.read(key, { offset, length });
+  }
+
+  readBlobNow(key: BlobKey, offset: number, length: number): Buffer | undefined {
+    if (this.parts.space.closed) return undefined;
+    this.upkeep.noteRead();
+    return readBlobNow(this.parts.blobs.options, key, offset, length);
   }
 
   async statBlob(key: BlobKey): Promise<BlobInfo | undefined> {

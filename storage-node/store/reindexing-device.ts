@@ -148,6 +148,8 @@ export class ReindexingDevice implements DeviceStore {
     this.forward((device) => device.openBlob(key, options));
   readonly readBlob: DeviceService['readBlob'] = (key, offset, length) =>
     this.forward((device) => device.readBlob(key, offset, length));
+  readonly readBlobNow: DeviceService['readBlobNow'] = (key, offset, length) =>
+    this.now?.readBlobNow(key, offset, length);
   readonly statBlob: DeviceService['statBlob'] = (key) =>
     this.forward((device) => device.statBlob(key));
   readonly deleteBlob: DeviceService['deleteBlob'] = (key) =>

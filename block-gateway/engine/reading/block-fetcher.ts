@@ -11,6 +11,7 @@ import { corruptFormat } from '../encoding.ts';
 import { decodeBlock, decodeSegmentHeader, locateBlock } from '../segments/segment-format.ts';
 import type { Segment } from '../segments/segments.ts';
 import { BlockCache } from './block-cache.ts';
+import { isAtHand } from './local-reads.ts';
 import { LongReads } from './long-reads.ts';
 import { type PrefetchedPiece, PrefetchedPieces } from './prefetched-pieces.ts';
 import {
@@ -144,11 +145,14 @@ export class BlockFetcher {
 
   /** Prefetches the misses. Errors are ignored: a reader that needs the data will retry. */
   ahead(misses: readonly Miss[], caching: Caching = 'likely'): void {
-    const lacking = misses.filter((miss) => !this.isRequested(miss) && !this.longReads.has(miss));
+    const lacking = misses.filter((miss) => !this.isComing(miss));
     if (caching !== 'scan') for (const miss of misses) this.moveToCache(miss);
-    for (const read of planReads(lacking))
-      if (isSparse(read)) this.prefetchPieces(read);
-      else if (caching !== 'scan') this.fetchBlocks(read, true);
+    for (const read of planReads(lacking)) {
+      const isScattered = isSparse(read);
+      if ((!isScattered && caching === 'scan') || isAtHand(this.blobs, read.last)) continue;
+      if (isScattered) this.prefetchPieces(read);
+      else this.fetchBlocks(read, true);
+    }
   }
 
   /** Prefetches those of the misses that fill most of their blocks, in reads of any length. */
@@ -157,7 +161,13 @@ export class BlockFetcher {
       (miss) => !this.isRequested(miss) && !this.longReads.expect(miss),
     );
     for (const read of planReads(lacking, Infinity))
-      if (read.wantedBytes >= blockBytesOf(read) / 2) this.longReads.start(read);
+      if (read.wantedBytes >= blockBytesOf(read) / 2 && !isAtHand(this.blobs, read.last))
+        this.longReads.start(read);
+  }
+
+  /** Whether the miss is being fetched, or was read ahead. */
+  isComing(miss: Miss): boolean {
+    return this.isRequested(miss) || this.longReads.has(miss);
   }
 
   private isRequested(miss: Miss): boolean {

@@ -11,8 +11,8 @@ export interface ReadAheadOptions {
   readonly context: EngineContext;
   readonly reader: Reader;
   readonly sizeBytes: () => number;
-  /** Prefetches the near range. */
-  readonly fetch: (offset: number, length: number, caching: Caching) => void;
+  /** Told of each near range, also if it needs no prefetch. */
+  readonly onScan?: (offset: number, length: number) => void;
 }
 
 interface Stream {
@@ -92,7 +92,10 @@ export class ReadAhead {
     const from = Math.max(stream.next, stream.until);
     if (from - stream.next > window / 2) return;
     const until = Math.min(stream.next + window, this.options.sizeBytes());
-    if (until > from) this.options.fetch(from, until - from, caching);
+    const { reader, onScan } = this.options;
+    if (until > from) onScan?.(from, until - from);
+    // Data in the page cache is read faster on demand.
+    if (until > from && !reader.wasLocal) reader.ahead(from, until - from, caching);
     stream.until = until;
   }
 
@@ -102,7 +105,7 @@ export class ReadAhead {
     const nowMs = options.context.clock.monotonicMs();
     stream.recentBytes = stream.recentBytes * Math.exp((stream.readMs - nowMs) / recentMs) + length;
     stream.readMs = nowMs;
-    if (stream.recentBytes < stepBytes) return;
+    if (stream.recentBytes < stepBytes || options.reader.wasLocal) return;
     const sizeBytes = options.sizeBytes();
     const goal = Math.min(stream.next + Math.min(this.bytesMax, stream.recentBytes), sizeBytes);
     for (let from = Math.max(stream.next, stream.farUntil); from < goal; from = stream.farUntil) {

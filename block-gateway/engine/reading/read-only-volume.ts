@@ -47,7 +47,6 @@ export class ReadOnlyVolume {
       context,
       reader: this.reader,
       sizeBytes: () => this.sizeBytes,
-      fetch: (offset, length) => this.reader.ahead(offset, length),
     });
   }
 

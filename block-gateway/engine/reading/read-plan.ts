@@ -62,14 +62,18 @@ export function blockBytesOf({ first, last }: BlobRead): number {
 /** Whether the read wants little of its blocks, and can decode that without the rest. */
 export function isSparse(read: BlobRead): boolean {
   const { first, last, wantedBytes } = read;
-  const { segment } = first;
-  if (wantedBytes >= blockBytesOf(read) * denseShare) return false;
+  const isLittle = wantedBytes < blockBytesOf(read) * denseShare;
+  return isLittle && isPlain(first.segment, first.block, last.block);
+}
+
+/** Whether these blocks are stored as the guest wrote them, so that any part can be read alone. */
+export function isPlain(segment: Segment, firstBlock: number, lastBlock: number): boolean {
   // An image may end inside a sector.
-  if (segment.raw === true) return (last.block + 1) * cacheBlockBytes < segment.dataBytes;
+  if (segment.raw === true) return (lastBlock + 1) * cacheBlockBytes < segment.dataBytes;
   if (segment.cipher !== undefined) return false;
   if (!segment.packed) return true;
   if (segment.blockEnds === undefined) return false;
-  for (let block = first.block; block <= last.block; block++) {
+  for (let block = firstBlock; block <= lastBlock; block++) {
     const { storedBytes, dataBytes } = locateBlock(segment, block);
     if (storedBytes <= dataBytes) return false;
   }

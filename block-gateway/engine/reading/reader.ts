@@ -1,5 +1,6 @@
 /**
- * Volume reads. Data in memory is copied synchronously, and the rest is fetched by segment.
+ * Volume reads. Data in memory, or in the page cache of a local store, is copied synchronously,
+ * and the rest is fetched by segment.
  *
  * Invariant: a read that succeeds leaves none of the target's earlier content, which may be another
  * tenant's. Each copy reports the bytes that it wrote, and with the misses they make up the length.
@@ -13,6 +14,7 @@ import type { Segment, SegmentTable } from '../segments/segments.ts';
 import { cacheBlockBytes, sectorBytes } from '../units.ts';
 import { BlockCache } from './block-cache.ts';
 import type { Caching } from './block-fetcher.ts';
+import { readLocally } from './local-reads.ts';
 import type { Miss } from './read-plan.ts';
 
 export interface VolumeState {
@@ -31,11 +33,17 @@ export interface StoredRange {
 interface Gathering {
   readonly target: Buffer | undefined;
   readonly misses: Miss[] | undefined;
+  readonly mayReadLocally: boolean;
   at: number;
   writtenBytes: number;
 }
 
+/** A longer read that failed halfway would be repeated by `read`, at twice the cost. */
+const localNowBytesMax = 64 * 1024;
+
 export class Reader {
+  /** Whether the last read took data from a local store, and waited for none. */
+  wasLocal = false;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
   private readonly extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
@@ -47,7 +55,14 @@ export class Reader {
 
   /** False if any data is not in memory. The content of `target` is then undefined. */
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
-    return this.gather(offset, length, { target, at, misses: undefined, writtenBytes: 0 });
+    const mayReadLocally = length <= localNowBytesMax;
+    return this.gatherForGuest(offset, length, {
+      target,
+      at,
+      misses: undefined,
+      writtenBytes: 0,
+      mayReadLocally,
+    });
   }
 
   read(
@@ -58,14 +73,15 @@ export class Reader {
     caching: Caching = 'likely',
   ): Promise<void> {
     const misses: Miss[] = [];
-    this.gather(offset, length, { target, at, misses, writtenBytes: 0 });
+    const mayReadLocally = caching !== 'all';
+    this.gatherForGuest(offset, length, { target, at, misses, writtenBytes: 0, mayReadLocally });
     return this.context.fetcher.read(misses, target, caching);
   }
 
   /** Reads by position in a segment, whatever the map says, and leaves the cache as it is. */
   readStored(segment: Segment, ranges: readonly StoredRange[], target: Buffer): Promise<void> {
     const misses: Miss[] = [];
-    const into = { target, at: 0, misses, writtenBytes: 0 };
+    const into = { target, at: 0, misses, writtenBytes: 0, mayReadLocally: false };
     let length = 0;
     for (const { offset, sectors, at } of ranges) {
       into.at = at;
@@ -101,8 +117,21 @@ export class Reader {
 
   private missesOf(offset: number, length: number): Miss[] {
     const misses: Miss[] = [];
-    this.gather(offset, length, { target: undefined, at: 0, misses, writtenBytes: 0 });
+    this.gather(offset, length, {
+      target: undefined,
+      at: 0,
+      misses,
+      writtenBytes: 0,
+      mayReadLocally: false,
+    });
     return misses;
+  }
+
+  private gatherForGuest(offset: number, length: number, into: Gathering): boolean {
+    this.wasLocal = false;
+    const isDone = this.gather(offset, length, into);
+    if (!isDone || (into.misses?.length ?? 0) > 0) this.wasLocal = false;
+    return isDone;
   }
 
   private gather(offset: number, length: number, into: Gathering): boolean {
@@ -140,19 +169,39 @@ export class Reader {
         });
       return true;
     }
+    const run: Miss[] = [];
     for (let done = 0; done < bytes;) {
       const block = Math.floor((start + done) / cacheBlockBytes);
       const from = (start + done) % cacheBlockBytes;
       const length = Math.min(cacheBlockBytes - from, bytes - done);
       const key = BlockCache.key(segment.cacheId, block);
       const copied = target && cache.copy(key, from, length, target, at + done);
-      if (copied !== undefined) into.writtenBytes += copied;
-      else if (target !== undefined || !cache.has(key)) {
-        if (misses === undefined) return false;
-        misses.push({ segment, block, from, length, at: at + done });
+      if (copied !== undefined) {
+        into.writtenBytes += copied;
+        if (run.length > 0 && !this.settle(run.splice(0), into)) return false;
+      } else if (target !== undefined || !cache.has(key)) {
+        if (misses === undefined && !into.mayReadLocally) return false;
+        run.push({ segment, block, from, length, at: at + done });
       }
       done += length;
     }
+    return this.settle(run, into);
+  }
+
+  /** Copies neighbouring pieces from a local store, or adds them to the misses. */
+  private settle(run: readonly Miss[], into: Gathering): boolean {
+    const { blobs, fetcher } = this.context;
+    const { target, misses, mayReadLocally } = into;
+    const [head] = run;
+    if (head === undefined) return true;
+    // What was read ahead would otherwise stay in memory until it expires.
+    const isLocal = mayReadLocally && target !== undefined && !fetcher.isComing(head);
+    const count = isLocal ? readLocally(blobs, run, target) : 0;
+    if (count > 0) this.wasLocal = true;
+    for (const [at, miss] of run.entries())
+      if (at < count) into.writtenBytes += miss.length;
+      else if (misses === undefined) return false;
+      else misses.push(miss);
     return true;
   }
 }

@@ -1,5 +1,6 @@
 /** The segment table. Extents refer to a segment by its slot, an index into this table. */
 import { assert, Failure } from '#common';
+import type { LocalBlob } from '#quorum';
 import type { SegmentCipher } from '../segment-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
@@ -34,6 +35,8 @@ export interface Segment extends SegmentName {
   isOverwritable: boolean;
   /** The data (`segment-buffer.ts`): present until it is durable and the buffer is reused. */
   buffer: Buffer | undefined;
+  /** For synchronous reads; set by the first. */
+  local?: LocalBlob | undefined;
   /** The number of reads in flight, which prevent the blob's deletion. */
   readers: number;
   readonly cacheId: number;

@@ -14,7 +14,7 @@ import { BlockReader } from '../../blobs/block-reader.ts';
 import { blockBytes, blocksMatch, combineBlockSums, sumsOf } from '../../blobs/block-sums.ts';
 import type { DirectWrites, PreparedWrite } from '../../blobs/direct-writes.ts';
 import { FirstReads } from '../../blobs/first-reads.ts';
-import type { KnownPages } from '../../blobs/page-sums.ts';
+import { type KnownPages, pagedReadBytesMax } from '../../blobs/page-sums.ts';
 import type { ReadCache } from '../../blobs/read-cache.ts';
 import { narrowLoan, type ReadMemory } from '../../blobs/read-memory.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
@@ -67,8 +67,6 @@ interface BlobRange {
 /** Shorter reads gain more from the kernel's readahead than direct I/O saves. */
 const directReadBytesMin = 512 * 1024;
 
-const pagedReadBytesMax = 16 * 1024;
-
 const nothing = Buffer.alloc(0);
 
 /** A complete blob that awaits its log record. The data is in `chunks` or in `slot`. */
@@ -80,7 +78,7 @@ export interface BlobContent {
 }
 
 export class Blobs implements BlobSink {
-  private readonly options: BlobsOptions;
+  readonly options: BlobsOptions;
   private readonly reader: BlockReader;
   private readonly firstReads = new FirstReads();
   private readonly syncRounds = new SyncRounds();
