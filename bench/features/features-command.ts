@@ -25,8 +25,8 @@ A cell is the CPU time of a store for one request, and the ratio is that of Pile
 cheapest peer. On one machine, Pileus and each peer keep one copy.
 The exit status is 1 if a row fails on Pileus.
 
-It needs curl and openssl, fio for the volumes, and root for three machines. The peers
-are optional: qemu-nbd, and
+It needs curl and openssl, fio for NBD, qemu-img with its iSCSI driver for iSCSI, and root
+for three machines and for tgt. The peers are optional: qemu-nbd, tgt, and
   micromamba create --yes --prefix ./peers -c conda-forge minio-server minio-client seaweedfs garage
   pileus bench features --programs ./peers/bin --clients 4`;
 
@@ -69,7 +69,7 @@ export function featuresCommand(print: (text: string) => void, log: (line: strin
       ),
     )
     .addOption(new Option('--machines <n>', 'nodes of each store').choices(['1', '3']).default('1'))
-    .addOption(stores.choices(['pileus', 'minio', 'seaweedfs', 'garage', 'qemu-nbd']))
+    .addOption(stores.choices(['pileus', 'minio', 'seaweedfs', 'garage', 'qemu-nbd', 'tgt']))
     .option('--rounds <n>', 'number of measured rounds', integerOption(1, 100), 3)
     .option(
       '--warm-up <n>',

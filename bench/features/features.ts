@@ -1,6 +1,7 @@
 /** The rows of `bench features`, in running order. */
 import { bucketRows } from './bucket-rows.ts';
 import { commandRows } from './command-rows.ts';
+import { iscsiRows } from './iscsi-rows.ts';
 import { objectRows } from './object-rows.ts';
 import { openStackRows } from './openstack-rows.ts';
 import { swiftRows } from './swift-rows.ts';
@@ -25,6 +26,7 @@ const groups = [
   uploadRows,
   swiftRows,
   volumeRows,
+  iscsiRows,
   [...bucketRows, ...commandRows],
   openStackRows,
 ];

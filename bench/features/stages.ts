@@ -13,6 +13,7 @@ import { qcow2Server } from '../volumes/aged-servers.ts';
 import { bareNode } from './command-rows.ts';
 import type { FeatureOptions } from './features-command.ts';
 import { warmUpApis } from './openstack-rows.ts';
+import { startTgt } from './tgt.ts';
 import { kib, mib, type Stage, type Store, type Surroundings, Trial } from './trial.ts';
 
 /** The ports are relative to `--port-base`. */
@@ -66,6 +67,8 @@ export class Stages {
         return this.#once('the stores with TLS', () => this.#withTls());
       case 'volumes':
         return [...(await plain()), ...(await this.#once('qemu-nbd', async () => this.#qemu()))];
+      case 'iscsi':
+        return [...(await plain()), ...(await this.#once('tgt', () => this.#tgt()))];
       case 'commands': {
         const node = new Trial({ name: bareNode, pids: () => [] }, this.#around);
         const all = await this.of('s3');
@@ -127,9 +130,13 @@ export class Stages {
         const words = ['volume', 'create', name, '--size', `${sizeBytes / mib}MiB`, '--json'];
         return JSON.parse(await cloud.command(...words)).nbd_unix;
       };
+      const createTarget = async (name: string, sizeBytes: number) => {
+        await createVolume(name, sizeBytes);
+        return JSON.parse(await cloud.command('volume', 'export', name, '--iscsi', '--json')).uri;
+      };
       const name = at === 0 ? 'Pileus' : 'baseline';
       // The cloud with all services gets no objects, and so no warm-up with them.
-      const objects = only === undefined && { access: accessOf(info), createVolume };
+      const objects = only === undefined && { access: accessOf(info), createVolume, createTarget };
       stores.push({ name, pids, pileus: { cloud, info }, ...objects });
     }
     return stores;
@@ -158,6 +165,12 @@ export class Stages {
     const server = qcow2Server(join(this.#around.folder, 'qemu'));
     this.#running.defer(server.stop);
     return [{ name: 'qemu-nbd', pids: server.pids, createVolume: server.create }];
+  }
+
+  async #tgt(): Promise<Store[]> {
+    const program = this.#findPeer('tgt', 'tgtd');
+    if (program === undefined) return [];
+    return [await startTgt(this.#siteOf('tgt'), program, this.#options.portBase + 660)];
   }
 
   /** A peer that `--stores` names must be installed. */

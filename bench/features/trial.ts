@@ -15,10 +15,12 @@ export interface Store {
   readonly pileus?: { readonly cloud: BenchCloud; readonly info: CloudInfo };
   /** Creates a volume, and returns its NBD address. */
   createVolume?(name: string, sizeBytes: number): Promise<string>;
+  /** Creates a volume, and returns its iSCSI address. */
+  createTarget?(name: string, sizeBytes: number): Promise<string>;
 }
 
 /** The sets of stores. Each starts when a row first needs it. */
-export type Stage = 's3' | 'tls' | 'volumes' | 'commands' | 'openstack';
+export type Stage = 's3' | 'tls' | 'volumes' | 'iscsi' | 'commands' | 'openstack';
 
 export interface Sizes {
   readonly sizes: readonly number[];

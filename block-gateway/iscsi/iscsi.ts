@@ -6,11 +6,14 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
   type Clock,
+  Failure,
   Gate,
   ifThere,
   isFailure,
+  KeyedLocks,
   type Logger,
   type Net,
+  type Random,
   repeat,
   systemDisk,
   Undo,
@@ -20,10 +23,9 @@ import type { Tables } from '#quorum';
 import type { NbdServer } from '../nbd/server.ts';
 import { isBusyOrUnreachable } from '../volumes/open-volumes.ts';
 import type { VolumesOfGateway } from '../volumes/volumes.ts';
-import { SessionFence } from './session-fence.ts';
-import { TargetRows } from './target-rows.ts';
-import type { IscsiTargets } from './targets.ts';
-import type { Portal } from './tgt.ts';
+import type { Portal } from './portal.ts';
+import { lun } from './scsi/command.ts';
+import { namesOf, TargetRows, type TargetSource } from './target-rows.ts';
 
 export interface IscsiTarget {
   readonly port: number;
@@ -36,114 +38,128 @@ export interface IscsiTarget {
 export interface IscsiParts extends Pick<NbdServer, 'accept'> {
   /** Release 0.3 kept an empty file named `VOLUME.ATTACHMENT` here for each target. */
   readonly folder: string;
-  readonly portal: Portal;
+  readonly portal: { readonly host: string; readonly port: number };
   readonly tables: Tables;
-  readonly volumes: Pick<
-    VolumesOfGateway,
-    'credentials' | 'get' | 'onDetach' | 'holding' | 'giveBack' | 'options'
-  >;
+  readonly volumes: Pick<VolumesOfGateway, 'credentials' | 'get'>;
   isMember(): boolean;
   readonly clock: Clock;
+  readonly random: Random;
   readonly net: Net;
   readonly log: Logger;
 }
 
-/** How soon a member installs and starts tgt after the cluster's first export. */
-const standbyMs = 30_000;
+/** How soon the sessions of an extended volume learn its size. */
+const pollMs = 10_000;
+const targetsMax = 256;
 
 export class Iscsi {
   private readonly parts: IscsiParts;
   private readonly rows: TargetRows;
-  private readonly fence: SessionFence;
-  private readonly reads = new Gate({ name: 'iSCSI targets', inFlightMax: 1, waitingMax: 256 });
+  /** Limits the reads that initiators cause before they have authenticated. */
+  private readonly lookups = new Gate({ name: 'iSCSI logins', inFlightMax: 4, waitingMax: 256 });
+  private readonly locks = new KeyedLocks();
   private readonly polling = new Undo();
-  private targets: Promise<IscsiTargets> | undefined;
-  private closePortal: (() => void) | undefined;
+  private portal: Portal | undefined;
+  /** Shared by the discovery sessions that wait for it. */
+  private listing: Promise<string[]> | undefined;
   private hasRead = false;
+  private hasTargets = false;
   private isClosed = false;
 
   constructor(parts: IscsiParts) {
     this.parts = parts;
-    this.fence = new SessionFence(parts.clock);
     this.rows = new TargetRows(parts.tables, parts.volumes);
-    const work = { name: 'iSCSI targets', everyMs: standbyMs, run: () => this.poll() };
+    const work = { name: 'iSCSI targets', everyMs: pollMs, run: () => this.poll() };
     repeat({ ...work, clock: parts.clock, log: parts.log }, this.polling);
   }
 
   /** Makes the attachment a target of every gateway, until it is deleted. Idempotent. */
   async ensure(volume: string, attachment: string): Promise<IscsiTarget> {
-    return await (await this.load()).ensure(`${volume}.${attachment}`);
+    const source = await this.rows.describe(`${volume}.${attachment}`);
+    await this.listen();
+    if (!(await this.rows.has(source))) await this.locks.within('', () => this.create(source));
+    const { key, password } = source;
+    return { ...namesOf(key), port: this.parts.portal.port, lun, password };
   }
 
   async attachmentsOf(volume: string): Promise<string[]> {
-    const own = (await this.rows.list()).filter((key) => key.startsWith(`${volume}.`));
-    const targets = await Promise.all(own.map((key) => this.rows.find(key)));
-    return targets.flatMap((target) => target?.key.slice(volume.length + 1) ?? []);
+    const own = await this.present((key) => key.startsWith(`${volume}.`));
+    return own.map(({ key }) => key.slice(volume.length + 1));
   }
 
-  /** The next poll serves them, so a machine that lacks tgt still gets its volumes back. */
+  /** The next poll opens the portal, so that a port in use does not fail the restore. */
   async restore(volume: string, attachments: readonly string[]): Promise<void> {
     for (const id of attachments) await this.rows.adopt(`${volume}.${id}`);
-    await this.reads.within(async () => {
-      this.hasRead = false;
-    });
+    this.hasTargets ||= attachments.length > 0;
   }
 
+  /** Call it just before the NBD server's `close`, which ends the targets' channels. */
   async close(): Promise<void> {
     this.isClosed = true;
-    this.closePortal?.();
-    await (await this.targets)?.close();
+    this.portal?.close();
     await this.polling.run();
   }
 
+  private async create(source: TargetSource): Promise<void> {
+    const isOther = (key: string) => key !== source.key;
+    const mayBeFull = (await this.rows.list()).length >= targetsMax;
+    if (mayBeFull && (await this.present(isOther)).length >= targetsMax) {
+      const message = `The cloud already has ${targetsMax} iSCSI targets. Detach one, or use NBD`;
+      throw new Failure('conflict', 'too-many-targets', message);
+    }
+    await this.rows.add(source);
+  }
+
+  /** The selected targets whose attachments exist. The rows of the others are deleted. */
+  private async present(select: (key: string) => boolean): Promise<TargetSource[]> {
+    const sources: (TargetSource | undefined)[] = [];
+    for (const key of (await this.rows.list()).filter(select))
+      sources.push(await this.rows.find(key));
+    return sources.filter((source) => source !== undefined);
+  }
+
   private async poll(): Promise<void> {
-    if (!this.parts.isMember()) return this.hasRead ? undefined : await this.read();
-    // Neither matters without targets. With them, each target reports it.
+    // Neither matters without targets.
     const postpone = (error: unknown) => {
-      if (!isBusyOrUnreachable(error) && !isFailure(error, 'conflict')) throw error;
+      if (this.hasTargets || !(isBusyOrUnreachable(error) || isFailure(error, 'conflict')))
+        throw error;
       this.parts.log.debug({ err: error }, 'could not prepare for iSCSI logins; retrying');
     };
-    await this.listen().catch(postpone);
-    await this.read().catch(postpone);
+    if (!this.hasRead) await this.read().catch(postpone);
+    if (this.hasTargets || this.parts.isMember()) await this.listen().catch(postpone);
+    for (const key of this.portal?.targets.keys ?? [])
+      this.portal?.targets.follow(key, await this.rows.find(key));
   }
 
-  private read(): Promise<void> {
-    return this.reads.within(async () => {
-      const { folder } = this.parts;
-      for (const key of ifThere(() => fs.readdirSync(folder)) ?? []) {
-        await this.rows.adopt(key);
-        await systemDisk.remove(join(folder, key));
-      }
-      const keys = await this.rows.list();
-      if (keys.length > 0 && !this.isClosed) await (await this.load()).include(keys);
-      this.hasRead = true;
-    });
+  private async read(): Promise<void> {
+    const { folder } = this.parts;
+    for (const key of ifThere(() => fs.readdirSync(folder)) ?? []) {
+      await this.rows.adopt(key);
+      await systemDisk.remove(join(folder, key));
+    }
+    if ((await this.rows.list()).length > 0) this.hasTargets = true;
+    this.hasRead = true;
   }
 
-  private async prepare(iqn: string | undefined): Promise<Portal | undefined> {
-    if (iqn === undefined || (await this.targets)?.has(iqn) !== true) await this.read();
-    return await (await this.targets)?.prepare(iqn);
+  private async find(iqn: string): Promise<TargetSource | undefined> {
+    const isNamed = (key: string) => namesOf(key).iqn === iqn;
+    const [source] = await this.lookups.within(() => this.present(isNamed));
+    return source;
+  }
+
+  private list(): Promise<string[]> {
+    this.listing ??= this.present(() => true)
+      .then((sources) => sources.map(({ key }) => namesOf(key).iqn))
+      .finally(() => (this.listing = undefined));
+    return this.listing;
   }
 
   private readonly listen = onceSuccessful(async () => {
-    const { openPortal } = await import('./portal.ts');
-    const { portal, log, net } = this.parts;
-    const prepare = (iqn: string | undefined) => this.prepare(iqn);
-    this.closePortal = await openPortal({
-      portal,
-      log,
-      prepare,
-      fence: this.fence,
-      net,
-    });
-    if (this.isClosed) this.closePortal();
+    const { Portal } = await import('./portal.ts');
+    const lookups = { find: (iqn: string) => this.find(iqn), list: () => this.list() };
+    const portal = new Portal({ ...this.parts, ...lookups });
+    await portal.listen(this.parts.portal);
+    this.portal = portal;
+    if (this.isClosed) portal.close();
   });
-
-  private load(): Promise<IscsiTargets> {
-    const { parts, rows, fence, listen } = this;
-    this.targets ??= import('./targets.ts').then(
-      ({ IscsiTargets }) => new IscsiTargets({ ...parts, rows, fence, listen }),
-    );
-    return this.targets;
-  }
 }

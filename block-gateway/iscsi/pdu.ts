@@ -1,118 +1,101 @@
-/** iSCSI PDUs (RFC 7143, section 11). They have no digests, which tgtd is not set to accept. */
+/** iSCSI PDUs (RFC 7143, section 11), without digests. */
+import { Failure } from '#common';
+import { ByteQueue } from '#common/nbd/byte-queue';
 
 export interface Pdu {
   /** The basic header segment. */
   readonly header: Buffer;
-  /** The whole PDU, as it arrived. */
-  readonly parts: readonly Buffer[];
+  readonly data: readonly Buffer[];
 }
 
 export const opcode = {
   nopOut: 0x00,
   command: 0x01,
+  taskManagement: 0x02,
+  login: 0x03,
+  text: 0x04,
+  dataOut: 0x05,
   logout: 0x06,
   nopIn: 0x20,
   response: 0x21,
+  taskManagementResponse: 0x22,
   loginResponse: 0x23,
   textResponse: 0x24,
   dataIn: 0x25,
+  logoutResponse: 0x26,
   readyToTransfer: 0x31,
+  reject: 0x3f,
 } as const;
 
-const headerBytes = 48;
-const reservedTag = 0xffffffff;
+/** The offsets of a header's fields. */
+export const field = {
+  lun: 8,
+  taskTag: 16,
+  transferTag: 20,
+  expectedBytes: 20,
+  cmdSn: 24,
+  statSn: 24,
+  expCmdSn: 28,
+  maxCmdSn: 32,
+  cdb: 32,
+  dataSn: 36,
+  bufferOffset: 40,
+  count: 44,
+} as const;
 
-const padded = (bytes: number): number => (bytes + 3) & ~3;
-const dataStart = (header: Buffer): number => headerBytes + 4 * header.readUInt8(4);
-const dataBytes = (header: Buffer): number => header.readUIntBE(5, 3);
+export const headerBytes = 48;
+export const reservedTag = 0xffffffff;
+export const finalFlag = 0x80;
+/** The default of MaxRecvDataSegmentLength, which also applies during a login. */
+export const defaultSegmentBytes = 8192;
+/** The MaxRecvDataSegmentLength that the target declares. */
+export const segmentBytesMax = 262_144;
 
-export const sizeOf = (header: Buffer): number => dataStart(header) + padded(dataBytes(header));
 export const opcodeOf = ({ header }: Pdu): number => header.readUInt8(0) & 0x3f;
-export const taskTagOf = ({ header }: Pdu): number => header.readUInt32BE(16);
-export const isFinal = ({ header }: Pdu): boolean => (header.readUInt8(1) & 0x80) !== 0;
-/** A command with the R bit and without the W bit. */
-export const isRead = ({ header }: Pdu): boolean => (header.readUInt8(1) & 0x60) === 0x40;
-/** A command with the W bit. */
-export const hasDataOut = ({ header }: Pdu): boolean => (header.readUInt8(1) & 0x20) !== 0;
+export const isImmediate = ({ header }: Pdu): boolean => (header.readUInt8(0) & 0x40) !== 0;
+export const flagsOf = ({ header }: Pdu): number => header.readUInt8(1);
+export const taskTagOf = ({ header }: Pdu): number => header.readUInt32BE(field.taskTag);
+export const transferTagOf = ({ header }: Pdu): number => header.readUInt32BE(field.transferTag);
+export const paddingOf = (bytes: number): number => -bytes & 3;
 
-/** The transfer tag of the ping that a request answers. */
-export function findPingTag(pdu: Pdu): number | undefined {
-  if (opcodeOf(pdu) !== opcode.nopOut) return undefined;
-  const tag = pdu.header.readUInt32BE(20);
-  return tag === reservedTag ? undefined : tag;
+/** In the peripheral or the flat addressing method. -1 for any other. */
+export function lunOf({ header }: Pdu): number {
+  const first = header.readUInt16BE(field.lun);
+  return first < 0x8000 && header.readUIntBE(field.lun + 2, 6) === 0 ? first & 0x3fff : -1;
 }
 
-/** Follows the sequence numbers of a connection's responses, which a ping must repeat. */
-export class Sequence {
-  private nextStatSn = 0;
-  private expCmdSn = 0;
-  private maxCmdSn = 0;
-
-  note(response: Pdu): void {
-    const { header } = response;
-    const code = opcodeOf(response);
-    const hasStatus =
-      code === opcode.dataIn ? (header.readUInt8(1) & 1) !== 0 : code !== opcode.readyToTransfer;
-    if (hasStatus) this.nextStatSn = (header.readUInt32BE(24) + 1) >>> 0;
-    this.expCmdSn = header.readUInt32BE(28);
-    this.maxCmdSn = header.readUInt32BE(32);
-  }
-
-  /** A NOP-In that asks for an answer. Neither advances a sequence number. */
-  ping(tag: number): Pdu {
-    const header = Buffer.alloc(headerBytes);
-    header.set([opcode.nopIn, 0x80]);
-    const fields = [reservedTag, tag, this.nextStatSn, this.expCmdSn, this.maxCmdSn];
-    for (const [at, value] of fields.entries()) header.writeUInt32BE(value, 16 + 4 * at);
-    return { header, parts: [header] };
-  }
+/** A header whose other fields are 0. */
+export function newHeader(code: number, taskTag: number, flags = finalFlag): Buffer {
+  const header = Buffer.allocUnsafe(headerBytes).fill(0);
+  header[0] = code;
+  header[1] = flags;
+  header.writeUInt32BE(taskTag, field.taskTag);
+  return header;
 }
 
-/** Whether a login response reports success and the transit to the full feature phase. */
-export const completesLogin = ({ header }: Pdu): boolean =>
-  (header.readUInt8(1) & 0x83) === 0x83 && header.readUInt8(36) === 0;
-
-export function textOf({ header, parts }: Pdu): string {
-  const start = dataStart(header);
-  return Buffer.concat(parts).toString('latin1', start, start + dataBytes(header));
-}
-
-/** Parses exactly as tgtd does, so that a login cannot name one target here and another there. */
-export function findKey(text: string, key: string): string | undefined {
-  return [...text.matchAll(/([^=]*)=([^\0]*)\0/gy)].find(([, name]) => name === key)?.[2];
-}
-
-export function withText(pdu: Pdu, text: string): Pdu {
-  const header = Buffer.from(pdu.header);
-  header.writeUInt32BE(text.length, 4);
-  const data = Buffer.alloc(padded(text.length));
-  data.write(text, 'latin1');
-  return { header, parts: [header, data] };
-}
+export const protocolFailure = (reason: string): Failure =>
+  new Failure('invalid', 'iscsi-protocol', `The iSCSI initiator ${reason}. Check its settings`);
 
 /** Splits a stream into PDUs, without copying their data. */
 export class PduReader {
-  /** How much of the next PDU has arrived. */
-  pendingBytes = 0;
-  private parts: Buffer[] = [];
+  dataBytesMax = defaultSegmentBytes;
+  readonly input = new ByteQueue();
   private header: Buffer | undefined;
 
-  read(bytes: Buffer): Pdu[] {
-    const pdus: Pdu[] = [];
-    for (let at = 0; at < bytes.length;) {
-      const wanted = this.header === undefined ? headerBytes : sizeOf(this.header);
-      const part = bytes.subarray(at, at + wanted - this.pendingBytes);
-      at += part.length;
-      this.parts.push(part);
-      this.pendingBytes += part.length;
-      if (this.pendingBytes < wanted) break;
-      this.header ??= this.parts.length === 1 ? part : Buffer.concat(this.parts);
-      if (this.pendingBytes < sizeOf(this.header)) continue;
-      pdus.push({ header: this.header, parts: this.parts });
-      this.parts = [];
-      this.header = undefined;
-      this.pendingBytes = 0;
-    }
-    return pdus;
+  /** Fails as soon as a header announces too much data. */
+  next(): Pdu | undefined {
+    const { input } = this;
+    if (this.header === undefined && input.length < headerBytes) return undefined;
+    this.header ??= input.take(headerBytes);
+    const { header } = this;
+    const [extraBytes, dataBytes] = [4 * header.readUInt8(4), header.readUIntBE(5, 3)];
+    if (dataBytes > this.dataBytesMax) throw protocolFailure('sent too long a data segment');
+    if (input.length < extraBytes + dataBytes + paddingOf(dataBytes)) return undefined;
+    this.header = undefined;
+    // Additional header segments belong to commands that the target does not support.
+    input.takePieces(extraBytes);
+    const data = input.takePieces(dataBytes);
+    input.takePieces(paddingOf(dataBytes));
+    return { header, data };
   }
 }

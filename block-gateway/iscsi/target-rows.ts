@@ -9,7 +9,7 @@ import { Fields, headFailure, parseObject } from '../engine/fields.ts';
 import { attachmentTable } from '../volumes/attachments.ts';
 import type { AttachmentCredentials, VolumeInfo } from '../volumes/service.ts';
 
-/** What a target serves. It is rebuilt when any of this changes. */
+/** What a target serves. Its sessions end when any of this changes, except the size. */
 export interface TargetSource {
   /** `VOLUME.ATTACHMENT`. */
   readonly key: string;
@@ -37,8 +37,7 @@ const rowsMax = 1000;
 /** Exporting may use the devices' reserve, like attaching. */
 const forReading = { frees: true } as const;
 
-export const digest = (text: string, length: number): string =>
-  hash('sha256', text).slice(0, length);
+const digest = (text: string, length: number): string => hash('sha256', text).slice(0, length);
 
 export function namesOf(key: string): { readonly iqn: string; readonly username: string } {
   const id = digest(key, 16);

@@ -231,11 +231,18 @@ async function attach(
 ): Promise<Negotiated> {
   const { structured, client } = session;
   const mine = structured && session.contexts?.name === name ? session.contexts.chosen : [];
-  const { cut, exports, withoutTimeout } = options;
-  const here = () => exports.attach(name, { client, contexts: extraContexts(mine), cut });
-  const request = { name, client, structured, contexts: mine };
+  return await openExport(options, { name, client, structured, contexts: mine });
+}
+
+/** Opens the export here, or a relay to the gateway that has its volume open. */
+export async function openExport(
+  { cut, exports, withoutTimeout }: HandshakeOptions,
+  request: ExportRequest,
+): Promise<Negotiated> {
+  const { name, client, structured, contexts } = request;
+  const here = () => exports.attach(name, { client, contexts: extraContexts(contexts), cut });
   const attachment = await withoutTimeout(() => exports.route?.(request, here) ?? here());
-  return { attachment, structured, contexts: mine };
+  return { attachment, structured, contexts };
 }
 
 /** The selected contexts other than `base:allocation`. */

@@ -29,17 +29,14 @@ function childDaemon() {
   return { daemon, advance };
 }
 
-test.each([false, true])(
-  'a daemon writes to its log and is stopped through its PID file (diesWithParent: %s)',
-  async (diesWithParent) => {
-    const command = ['sh', '-c', 'echo $$; exec sleep 600'];
-    const { pid = 0 } = startDaemon(command, { pidFile, logFile, diesWithParent });
-    await until(() => expect(fs.readFileSync(logFile, 'utf8')).toContain(`${pid}\n`));
-    expect(findProcess(pidFile)).toBe(pid);
-    expect(await stopDaemon(pidFile, { clock: systemClock, killMs: 60_000 })).toBe(true);
-    expect([startTimeOf(pid), fs.existsSync(pidFile)]).toEqual([undefined, false]);
-  },
-);
+test('a daemon writes to its log and is stopped through its PID file', async () => {
+  const command = ['sh', '-c', 'echo $$; exec sleep 600'];
+  const { pid = 0 } = startDaemon(command, { pidFile, logFile });
+  await until(() => expect(fs.readFileSync(logFile, 'utf8')).toContain(`${pid}\n`));
+  expect(findProcess(pidFile)).toBe(pid);
+  expect(await stopDaemon(pidFile, { clock: systemClock, killMs: 60_000 })).toBe(true);
+  expect([startTimeOf(pid), fs.existsSync(pidFile)]).toEqual([undefined, false]);
+});
 
 test('ChildDaemon restarts a running daemon only when its identity changes', async () => {
   const { daemon } = childDaemon();

@@ -24,20 +24,17 @@ export interface DaemonOptions {
   readonly stdio?: readonly ('ignore' | 'pipe' | 'log' | number)[];
   /** Without it, the output is discarded. */
   readonly logFile?: string;
-  /** The kernel kills it when this process dies. Otherwise it gets a session of its own. */
-  readonly diesWithParent?: boolean;
 }
 
 /** The daemon does not keep this process alive. A failed start is an `error` event. */
 export function startDaemon(command: readonly string[], options: DaemonOptions): ChildProcess {
-  const { pidFile, cwd, env = toolEnvironment, logFile, diesWithParent = false } = options;
-  const prefix = diesWithParent ? ['setpriv', '--pdeathsig=KILL'] : [];
-  const [program = '', ...args] = [...prefix, ...command];
+  const { pidFile, cwd, env = toolEnvironment, logFile } = options;
+  const [program = '', ...args] = command;
   const log = logFile === undefined ? 'ignore' : fs.openSync(logFile, 'a', 0o600);
   try {
     const streams = options.stdio ?? (['ignore', 'log', 'log'] as const);
     const stdio = streams.map((stream) => (stream === 'log' ? log : stream));
-    const child = spawn(program, args, { cwd, env, stdio, detached: !diesWithParent });
+    const child = spawn(program, args, { cwd, env, stdio, detached: true });
     child.unref();
     const record = options.isPidPlain ? recordPid : recordProcess;
     if (child.pid !== undefined) record(pidFile, child.pid);

@@ -7,7 +7,6 @@ export type Feature =
   | 'servers'
   | 'containers'
   | 'containerImages'
-  | 'iscsi'
   | 'mounts'
   | 'csi'
   | 'libvirt'
@@ -62,7 +61,6 @@ const programsOf = new Map<string, readonly string[]>([
   ['qemu-system-common', ['qemu-storage-daemon']],
   ['qemu-system-x86', ['qemu-system-x86_64']],
   ['qemu-utils', ['qemu-img', 'qemu-io', 'qemu-nbd']],
-  ['tgt', ['tgtd', 'tgtadm']],
   ['xz-utils', ['xz']],
   // The names of the Red Hat family.
   ...['nbdfuse', 'xz'].map(sameName),
@@ -70,7 +68,6 @@ const programsOf = new Map<string, readonly string[]>([
   ['iproute', ['ip']],
   ['libvirt-client', ['virsh']],
   ['qemu-img', ['qemu-img', 'qemu-storage-daemon']],
-  ['scsi-target-utils', ['tgtd', 'tgtadm']],
 ]);
 
 function sameName(name: string): [string, string[]] {
@@ -104,7 +101,6 @@ const debian: DistributionFamily = {
     libvirt: ['libvirt-clients', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     mounts: ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     csi: ['e2fsprogs', 'libnbd-bin', 'xfsprogs'],
-    iscsi: ['tgt', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
     ipsec: [
@@ -154,7 +150,6 @@ const fedora: DistributionFamily = {
     libvirt: ['libvirt-client', 'nbdfuse', 'qemu-img'],
     mounts: ['e2fsprogs', 'nbdfuse', 'qemu-img'],
     csi: ['e2fsprogs', 'nbdfuse', 'xfsprogs'],
-    iscsi: ['scsi-target-utils', 'nbdfuse', 'qemu-img'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
     ipsec: ['strongswan', 'strongswan-libipsec'],
@@ -212,7 +207,6 @@ const unknown: DistributionFamily = {
     libvirt: ['virsh', 'nbdfuse', 'qemu-storage-daemon'],
     mounts: ['mkfs.ext4', 'nbdfuse', 'nbdinfo', 'qemu-storage-daemon', 'qemu-img'],
     csi: ['mkfs.ext4', 'mkfs.xfs', 'nbdfuse'],
-    iscsi: ['tgtd', 'nbdfuse', 'qemu-storage-daemon'],
     guest: [],
     demo: ['openstack', 'ssh'],
     ipsec: ['charon'],

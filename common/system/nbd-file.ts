@@ -30,8 +30,6 @@ export interface NbdExport {
   readonly overlay?: boolean;
   /** The socket serves it under the empty name and never disconnects, so QEMU is left out. */
   readonly isLasting?: boolean;
-  /** For an export that will not return, so that nothing keeps waiting for it. */
-  readonly endsWithProcess?: boolean;
 }
 
 type Execute = (command: string, values?: object) => Promise<unknown>;
@@ -127,7 +125,7 @@ export class NbdFile {
   }
 
   private async connect(source: NbdExport): Promise<void> {
-    const { stdin, stdout } = await this.start('qemu-storage-daemon', source, [
+    const { stdin, stdout } = await this.start('qemu-storage-daemon', [
       '--chardev=stdio,id=qmp',
       '--monitor=qmp',
       '--nbd-server=addr.type=unix,addr.path=socket',
@@ -193,7 +191,7 @@ export class NbdFile {
     const readOnly = source.readOnly && source.overlay !== true;
     const options = ['-C', '1', '-o', 'allow_other', '-P', 'ready', ...(readOnly ? ['-r'] : [])];
     const socket = source.isLasting === true ? source.socketPath : 'socket';
-    await this.start('nbdfuse', source, [...options, this.path, '--unix', socket]);
+    await this.start('nbdfuse', [...options, this.path, '--unix', socket]);
     // The deadline in `open` kills nbdfuse, which ends this wait.
     await pollUntil({ clock: this.clock, everyMs: 5, limitMs: Infinity }, () => {
       if (fs.existsSync(join(this.folder, 'ready'))) return true;
@@ -202,14 +200,13 @@ export class NbdFile {
     });
   }
 
-  private async start(name: (typeof daemons)[number], source: NbdExport, args: readonly string[]) {
+  private async start(name: (typeof daemons)[number], args: readonly string[]) {
     const stream = name === 'nbdfuse' ? 'ignore' : 'pipe';
     const child = startDaemon([...this.cgroup.ensure(limits), name, ...args], {
       cwd: this.folder,
       pidFile: join(this.folder, name),
       logFile: join(this.folder, 'log'),
       stdio: [stream, stream, 'log'],
-      diesWithParent: source.endsWithProcess === true,
     });
     await once(child, 'spawn');
     return child;

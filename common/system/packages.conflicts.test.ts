@@ -79,8 +79,10 @@ test.each(ways)('%s, cloud.installPackages: false names the command', async (_ti
 
 test('a package is not needed when all of its programs are present', () => {
   expect(isProvided('runc', folder)).toBe(false);
-  for (const name of ['runc', 'tgtd', 'example']) addProgram(name, '');
-  expect(['runc', 'tgt', 'example'].filter((name) => isProvided(name, folder))).toEqual(['runc']);
+  for (const name of ['runc', 'ssh', 'example']) addProgram(name, '');
+  expect(['runc', 'openssh-client', 'example'].filter((name) => isProvided(name, folder))).toEqual([
+    'runc',
+  ]);
 });
 
 test('the printed command and the launcher pass --no-remove', () => {

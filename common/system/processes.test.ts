@@ -55,7 +55,7 @@ test('identifies the process of a plain PID file by its command line', () => {
   recordPid(file, process.pid, '\n');
   expect(fs.readFileSync(file, 'utf8')).toBe(`${process.pid}\n`);
   expect(findProcess(file, (line) => line.includes('node'))).toBe(process.pid);
-  expect(findProcess(file, (line) => line.startsWith('tgtd'))).toBeUndefined();
+  expect(findProcess(file, (line) => line.startsWith('haproxy'))).toBeUndefined();
 });
 
 test('treats a zombie as exited', async () => {

@@ -30,6 +30,6 @@ export const hypervisorRows: string[][] = [
   [
     'Any iSCSI initiator (volumes only)',
     'works',
-    "libiscsi's read, write and unmap tests, QEMU and open-iscsi; not with ESXi or Windows. One command of `Unmap.ZeroBlocks` fails, as it does with tgt on a plain file: the tool sends a list of length -1",
+    "libiscsi's `iscsi-test-cu`, QEMU and open-iscsi; not with ESXi or Windows. `GetLBAStatus.UnmapSingle` of libiscsi 1.19 fails: it asks for the status of one block, and expects that of another",
   ],
 ];

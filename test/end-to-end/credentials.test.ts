@@ -1,6 +1,6 @@
 /** Random chains of all kinds of credential, compared with a model. The tests run in order. */
 // @covers core/identity core/volume proxy/swift/access proxy/admin server/control-plane
-// @needs root iscsi qemu-block-extra
+// @needs root qemu-utils qemu-block-extra
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';

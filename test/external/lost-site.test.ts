@@ -3,7 +3,7 @@
  * with a read-only key and without the server's host. It needs `micromamba`.
  */
 // @covers replicator/backup cli/backup core/recovery
-// @needs root servers networks iscsi qemu-utils qemu-block-extra
+// @needs root servers networks qemu-utils qemu-block-extra
 
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';

@@ -1,13 +1,12 @@
-/** Two members' portals in one process, with real daemons and initiators. */
-// @needs root iscsi libiscsi-bin qemu-block-extra
+/** Two members' portals in one process, with real initiators. */
+// @needs qemu-utils libiscsi-bin qemu-block-extra
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Iscsi } from '#block-gateway/iscsi/iscsi';
-import { silentLogger as log, systemClock, systemNet } from '#common';
+import { silentLogger as log, systemClock, systemNet, systemRandom } from '#common';
 import { until } from '#common/testing/until';
-import { runtimeFolder } from '../../block-gateway/iscsi/targets.ts';
 import { startVolumesFixture } from '../../block-gateway/testing/volumes-fixture.ts';
 import { io } from '../conformance/hypervisors/initiator.ts';
 import { freePortBase, runOk } from '../support/cloud.ts';
@@ -24,6 +23,7 @@ test('any member serves a target, on a new connection at each arrival of its ini
     const iscsi = new Iscsi({
       clock: systemClock,
       net: systemNet,
+      random: systemRandom,
       folder: folderOf(member),
       portal: { host: '127.0.0.1', port: portBase + member },
       tables: store.tables,
@@ -47,11 +47,8 @@ test('any member serves a target, on a new connection at each arrival of its ini
   expect(await discover(1)).toContain(`${iqn} Portal:127.0.0.1:${portBase + 1}`);
   await io(at(0), 'write -P 1 0 4k');
   await io(at(1), 'read -P 1 0 4k', 'write -P 2 0 4k');
+  await io(at(0), 'read -P 2 0 4k');
   expect(connections).toBe(3);
-  await until(async () => {
-    await io(at(0), 'read -P 2 0 4k');
-    return connections === 4;
-  });
 
   // A member of release 0.3 is upgraded.
   fs.mkdirSync(folderOf(2));
@@ -60,7 +57,6 @@ test('any member serves a target, on a new connection at each arrival of its ini
   await until(() => fs.readdirSync(folderOf(2)).length === 0);
   expect((await discover(1)).match(/Target:/g)).toHaveLength(2);
 
-  await discover(2);
   for (const name of ['new', 'old']) await volumes.detach(id, name);
-  await until(() => [0, 1, 2].every((member) => !fs.existsSync(runtimeFolder(folderOf(member)))));
+  expect(await discover(0)).not.toContain('Target:');
 });

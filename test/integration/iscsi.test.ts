@@ -1,17 +1,12 @@
 /** A volume over iSCSI, with QEMU's libiscsi driver as the initiator. */
-// @needs root iscsi qemu-block-extra
+// @needs libnbd-bin qemu-utils qemu-block-extra
 
 import { expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 
 import { startHoldingRelay } from '../../block-gateway/testing/holding-relay.ts';
-import {
-  exportTarget,
-  io,
-  openSession,
-  removeTargets,
-} from '../conformance/hypervisors/initiator.ts';
+import { exportTarget, io, openSession } from '../conformance/hypervisors/initiator.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 
 async function flushesOf(cloud: TestCloud): Promise<number> {
@@ -24,7 +19,6 @@ test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD c
   onTestFinished(() => cloud.remove());
   await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
   const uri = await exportTarget(cloud, 'disk');
-  onTestFinished(() => removeTargets(cloud, 'disk iscsi'));
   const nbd = JSON.parse(await cloud.pileus(['volume', 'export', 'disk', '--json'])).uri;
 
   const before = await flushesOf(cloud);
@@ -49,7 +43,7 @@ async function writeOnTwoPaths(uri: string): Promise<void> {
   second.kill();
 }
 
-/** QEMU's next session has another ISID, so tgtd takes it for a second path. */
+/** QEMU's next session has another ISID, so it could be a second path. */
 async function abandonWrite(uri: string): Promise<void> {
   const { port } = new URL(uri);
   const relay = await startHoldingRelay(Number(port));

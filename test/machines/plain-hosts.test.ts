@@ -1,6 +1,6 @@
 /** A plain libvirt guest runs databases on exports of three members, while their holder fails. */
 // @covers core/volume/exports block-gateway/routing
-// @needs root namespaces procps chromium servers guest iscsi libiscsi-bin qemu-block-extra sqlite3 libvirt libvirt-daemon libvirt-daemon-driver-qemu
+// @needs root namespaces procps chromium servers guest qemu-utils libiscsi-bin qemu-block-extra sqlite3 libvirt libvirt-daemon libvirt-daemon-driver-qemu
 
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { until } from '#common/testing/until';

@@ -5,6 +5,7 @@ import { sources } from './sources.ts';
 
 /** The kinds of record that govern the file's secrets, or why they are no derived credentials. */
 const checkers: Record<string, readonly CredentialKind[] | { readonly why: string }> = {
+  'block-gateway/iscsi/login.ts': ['export'],
   'block-gateway/volumes/attachments.ts': ['export'],
   'cloud/orchestration/signals/caller.ts': { why: "a signal acts with its stack's delegation" },
   'compute-hooks/metadata/service.ts': { why: 'between parts of the cloud' },

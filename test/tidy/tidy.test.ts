@@ -147,7 +147,7 @@ describe('seams', () => {
       // The storage modules and the cluster logic take them as arguments. The files named here
       // drive real programs or sockets, or run before a process has a context.
       except: new RegExp(
-        `^(?!(${simulated.join('|')})/)|/iscsi/|/(machine-clock|data-folder|nodes/join|kill-writer|socket/listen|peer-certificate|http-server|system-machine|[a-z-]+-main|hypervisor|pid-files)\\.ts|^server/start/(run|up|compute-host|convert-node|meet-peers|member-address|start-check)`,
+        `^(?!(${simulated.join('|')})/)|/(machine-clock|data-folder|nodes/join|kill-writer|socket/listen|peer-certificate|http-server|system-machine|[a-z-]+-main|hypervisor|pid-files)\\.ts|^server/start/(run|up|compute-host|convert-node|meet-peers|member-address|start-check)`,
       ),
     },
     {
@@ -184,7 +184,7 @@ describe('seams', () => {
     {
       what: 'the disk that data lies on',
       pattern: /from 'node:fs/,
-      // The iSCSI targets' files are mounts and sockets of tgtd, and hold no data. MinIO's
+      // The iSCSI targets' files of release 0.3 are empty. MinIO's
       // folder and a folder of backups are foreign stores.
       except:
         /^(?!(storage-node|quorum|replicator|objects|block-gateway)\/)|\/(iscsi|minio-folder|backup-stores)\//,

@@ -9,23 +9,11 @@ const recommended = new Set([
   // For container registries. The other installations get it with npm.
   'ca-certificates',
 ]);
-const { containers, containerImages, libvirt, iscsi, balancers, ipsec, wireguard, suricata } =
-  packagesFor;
+const { containers, containerImages, libvirt, balancers, ipsec, wireguard, suricata } = packagesFor;
 const failover = ['postgresql', 'etcd-server', 'patroni', ...etcdClientPackages];
 const clients = ['python3-openstackclient', 'python3-swiftclient', 'awscli'];
 const suggested = new Set(
-  [
-    containers,
-    containerImages,
-    libvirt,
-    iscsi,
-    balancers,
-    ipsec,
-    wireguard,
-    suricata,
-    failover,
-    clients,
-  ]
+  [containers, containerImages, libvirt, balancers, ipsec, wireguard, suricata, failover, clients]
     .flat()
     .filter((name) => !recommended.has(name)),
 );

@@ -1,4 +1,4 @@
-/** A project's share of the cloud's iSCSI targets, which are few and each cost processes. */
+/** A project's share of the cloud's iSCSI targets, whose number is limited. */
 import { updateRows } from '#core/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

@@ -185,7 +185,8 @@ export async function startVolumeCloud(
           listeners,
         },
         exportIscsi: async (_volume, attachment) => {
-          if (attachment === 'broken') throw new Failure('closed', 'tool-failed', 'tgtd failed');
+          if (attachment === 'broken')
+            throw new Failure('closed', 'tool-failed', 'the port is in use');
           const iqn = `iqn.${attachment}`;
           return { port: 3260, iqn, lun: 1, username: 'user', password: 'secret' };
         },

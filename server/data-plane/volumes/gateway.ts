@@ -141,6 +141,7 @@ export async function openGateway(
         isMember: () => isMember,
         volumes,
         accept,
+        random,
         net: context.net,
         ...common,
       });

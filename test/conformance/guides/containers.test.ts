@@ -1,6 +1,6 @@
 /** The guides to containers and iSCSI. */
 // @covers docs/user docs/operator
-// @needs root servers networks containers containerImages iscsi libiscsi-bin busybox dropbear-bin curl jq python3-openstackclient
+// @needs root servers networks containers containerImages qemu-utils libiscsi-bin busybox dropbear-bin curl jq python3-openstackclient
 
 import * as fs from 'node:fs';
 import { onTestFinished } from 'vitest';

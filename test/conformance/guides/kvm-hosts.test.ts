@@ -1,12 +1,11 @@
 /** The guide to libvirt and QEMU hosts. QEMU opens every disk, so the guest needs no system. */
 // @covers docs/user docs/operator
-// @needs root servers iscsi qemu-block-extra libvirt libvirt-daemon libvirt-daemon-driver-qemu
+// @needs root servers qemu-utils qemu-block-extra libvirt libvirt-daemon libvirt-daemon-driver-qemu
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { launcher, TestCloud } from '../../support/cloud.ts';
-import { removeTargets } from '../hypervisors/initiator.ts';
 import { Libvirtd } from '../hypervisors/libvirtd.ts';
 import { scriptOf } from './guide-script.ts';
 
@@ -44,5 +43,4 @@ test('user/kvm-hosts.md', async () => {
   expect(output).toContain('attached: 3');
   expect(output).toContain('started: 3');
   expect(output.match(/^pileus-\w{8}: .*(nbd|iscsi)/gm)).toHaveLength(4);
-  await removeTargets(cloud, 'lun iscsi', 'plain iscsi', 'plain iscsi-ro');
 });

@@ -1,10 +1,7 @@
 /** QEMU as the initiator of a volume's iSCSI target. */
 import { spawn } from 'node:child_process';
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { until } from '#common/testing/until';
-import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { runOk, type TestCloud } from '../../support/cloud.ts';
 
 /** Returns the URI of the target, with its CHAP credentials. */
@@ -15,12 +12,6 @@ export async function exportTarget(
 ): Promise<string> {
   const command = ['volume', 'export', volume, '--iscsi', '--json', ...options];
   return JSON.parse(await cloud.pileus(command)).uri;
-}
-
-/** Ends all exports, given as `VOLUME ATTACHMENT`, and waits until nothing serves iSCSI. */
-export async function removeTargets(cloud: TestCloud, ...exports: string[]): Promise<void> {
-  for (const one of exports) await cloud.pileus(['volume', 'detach', ...one.split(' ')]);
-  await until(() => !fs.existsSync(runtimeFolder(join(cloud.data, 'iscsi'))));
 }
 
 /** Runs commands of `qemu-io` without a cache. It fails if a `read -P` finds another pattern. */

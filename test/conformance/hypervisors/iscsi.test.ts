@@ -1,22 +1,19 @@
 /** Volumes over iSCSI, with libiscsi and QEMU as initiators. */
 // @covers iscsi
-// @needs root iscsi guest libiscsi-bin qemu-block-extra
+// @needs root qemu-utils guest libiscsi-bin qemu-block-extra
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
-import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { CredentialMaker, password } from '../../end-to-end/credential-kinds.ts';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
-import { canRead, exportTarget, io, removeTargets } from './initiator.ts';
+import { canRead, exportTarget, io } from './initiator.ts';
 
 let cloud: TestCloud;
 let uri: string;
-let runtime: string;
 const slowly = { timeoutMs: 60_000 };
 
 const logsIn = async (target: string): Promise<boolean> =>
@@ -34,45 +31,31 @@ function background(program: string, args: readonly string[]) {
 
 beforeAll(async () => {
   cloud = await TestCloud.start('iscsi', 'cloud: { partPower: 6 }', ['--only', 'storage']);
-  runtime = runtimeFolder(join(cloud.data, 'iscsi'));
   await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
   uri = await exportTarget(cloud, 'disk');
 });
 afterAll(() => cloud.remove());
 
-test.each([
-  'Read6',
-  'Read10',
-  'Read12',
-  'Read16',
-  'ReadCapacity10',
-  'ReadCapacity16',
-  'Write10',
-  'Write12',
-  'Write16',
-  'Unmap.Simple',
-  'Unmap.VPD',
-])('iscsi-test-cu passes %s', async (suite) => {
-  const output = await runOk('iscsi-test-cu', [
-    '--dataloss',
-    '--normal',
-    `--test=SCSI.${suite}`,
-    uri,
-  ]);
-  expect(output).toMatch(/ tests +(\d+) +\1 +\1 +0 /);
-  expect(output).not.toContain('fully provisioned');
-});
+/** The suites of what the disk declares. Those of other commands only find them missing. */
+const suites = [
+  ...['Read', 'Write', 'Verify', 'WriteVerify'].flatMap((name) =>
+    [10, 12, 16].map((bytes) => `${name}${bytes}`),
+  ),
+  ...['Read6', 'ReadCapacity10', 'ReadCapacity16', 'Inquiry', 'Mandatory', 'ModeSense6'],
+  ...['TestUnitReady', 'StartStopUnit', 'Unmap', 'WriteSame10', 'WriteSame16', 'CompareAndWrite'],
+  // UnmapSingle of libiscsi 1.19 asks for the status of block 9, and expects that of block 8.
+  ...['GetLBAStatus.Simple', 'GetLBAStatus.BeyondEol'],
+  // The other tests of RESERVE and the command window mostly sleep.
+  ...['Reserve6.Simple', 'Reserve6.2Initiators', 'Reserve6.Logout'],
+  ...['PrinReadKeys', 'PrinServiceactionRange', 'PrinReportCapabilities'],
+  ...['ProutRegister', 'ProutReserve', 'ProutClear', 'ProutPreempt'],
+  ...['iSCSIdatasn', 'iSCSIResiduals', 'iSCSITMF', 'MultipathIO'],
+];
 
-test('iscsi-test-cu passes Unmap.ZeroBlocks, except where it reads "no limit" as -1 descriptors', async () => {
-  const { stdout } = await run('iscsi-test-cu', [
-    '--dataloss',
-    '-V',
-    '--test=SCSI.Unmap.ZeroBlocks',
-    uri,
-  ]);
-  const results = [...stdout.matchAll(/list_len:\d.*\n *\[(\w+)\]/g)].map(([, result]) => result);
-  expect(results.length).toBeGreaterThan(256);
-  expect(new Set(results)).toEqual(new Set(['OK']));
+test.each(suites)('iscsi-test-cu passes %s', async (suite) => {
+  const output = await runOk('iscsi-test-cu', ['--dataloss', `--test=ALL.${suite}`, uri, uri]);
+  expect(output).toMatch(/ tests +([1-9]\d*) +\1 +\1 +0 /);
+  expect(output).not.toMatch(/fully provisioned|(?<!REPORT_SUPPORTED_OPCODES) is not implemented/);
 });
 
 test('discovery reports the portal that the initiator connected to', async () => {
@@ -103,7 +86,6 @@ test('a session continues through kills, restarts and an extension, and loses no
   const session = background('qemu-io', ['-f', 'raw', '-t', 'none', uri]);
   const faults = [
     () => undefined,
-    () => signalProcess(join(runtime, 'tgtd'), 'SIGKILL'),
     () => cloud.killNine(),
     () => cloud.down(),
     async () => {
@@ -123,10 +105,8 @@ test('a session continues through kills, restarts and an extension, and loses no
       slowly,
     );
   }
-  for (const record of fs.globSync(join(runtime, 'files/*/nbdfuse')))
-    signalProcess(record, 'SIGKILL');
   await until(
-    async () => expect(await io(uri, 'read -P 9 0 5M')).toContain('read 5242880/'),
+    async () => expect(await io(uri, 'read -P 9 0 4M')).toContain('read 4194304/'),
     slowly,
   );
 });
@@ -209,9 +189,4 @@ test('QEMU boots from a target', async () => {
     drive,
   ]);
   await until(async () => expect(await guest.output()).toContain('login:'), { timeoutMs: 400_000 });
-});
-
-test('nothing runs once the last export is detached', async () => {
-  await removeTargets(cloud, 'disk iscsi', 'disk iscsi-ro', 'root iscsi', 'old nbd');
-  expect(await logsIn(uri)).toBe(false);
 });

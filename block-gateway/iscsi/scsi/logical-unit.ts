@@ -1,0 +1,49 @@
+/** The state that all sessions of one volume share at this gateway. It ends with the last one. */
+import { Changes } from './changes.ts';
+import { Reservations } from './reservations.ts';
+import { type Sense, sense } from './sense.ts';
+
+export interface Initiator {
+  /** Names its I_T nexus. */
+  readonly nexus: string;
+  readonly attentions: Set<Sense>;
+  notify(attention: Sense): void;
+  /** Fails the tasks that have not started, and waits for the others. */
+  clearTasks(cause: Sense): Promise<void>;
+  close(): void;
+}
+
+export class LogicalUnit {
+  readonly serial: string;
+  readonly initiators = new Set<Initiator>();
+  readonly changes = new Changes();
+  readonly reservations = new Reservations((nexus, attention) => {
+    for (const one of this.initiators) if (one.nexus === nexus) one.notify(attention);
+  });
+
+  constructor(serial: string) {
+    this.serial = serial;
+  }
+
+  join(initiator: Initiator): void {
+    this.initiators.add(initiator);
+  }
+
+  leave(initiator: Initiator): void {
+    this.initiators.delete(initiator);
+    this.reservations.release(initiator.nexus);
+  }
+
+  async clearTasks(cause: Sense): Promise<void> {
+    await Promise.all([...this.initiators].map((one) => one.clearTasks(cause)));
+  }
+
+  /** Persistent reservations survive a reset. */
+  async reset(): Promise<void> {
+    for (const one of this.initiators) {
+      this.reservations.release(one.nexus);
+      one.notify(sense.reset);
+    }
+    await this.clearTasks(sense.reset);
+  }
+}
