@@ -16,6 +16,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, URL>
     verify: new URL('./commands/verify.ts', import.meta.url),
     backup: new URL('./commands/backup/backup.ts', import.meta.url),
     'master-key': new URL('./commands/master-key.ts', import.meta.url),
+    'data-key': new URL('./commands/data-key.ts', import.meta.url),
     migrate: new URL('./commands/buckets/migrate.ts', import.meta.url),
     target: new URL('./commands/target.ts', import.meta.url),
   },

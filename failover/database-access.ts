@@ -1,6 +1,7 @@
 /** The database options of a control plane: a PostgreSQL URL, or the SQLite log. */
 
 import { Failure, type Undo } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { StateOptions } from '#core/state';
 import { hasDataDisks } from '#membership/disks/data-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -14,13 +15,13 @@ import { openSqliteLog, type SqliteAccess } from './ring-log/sqlite-log.ts';
 
 interface AccessParts {
   readonly folder: DataFolder;
-  readonly salt: Buffer;
+  readonly masterKeys: MasterSecret;
   readonly member: ControllerMember;
   readonly tables: Rows;
 }
 
 export async function databaseAccess(
-  { folder, salt, member, tables }: AccessParts,
+  { folder, masterKeys, member, tables }: AccessParts,
   { settings, clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
   opened: Undo,
 ): Promise<Partial<StateOptions>> {
@@ -34,17 +35,26 @@ export async function databaseAccess(
   if (url !== '') return { settings: { ...settings.state, url } };
   const isRestored = folder.files.existsSync(restoreMarkerPath(folder));
   const path = sqlitePathIn(folder);
-  const parts = { path, tables, secret: salt, clock, random, log, term: member.term, isRestored };
+  const parts = {
+    path,
+    tables,
+    secret: masterKeys,
+    clock,
+    random,
+    log,
+    term: member.term,
+    isRestored,
+  };
   const { openSqlite, sqliteImages } = machine;
   return { commitLog: await openSqliteLog({ ...parts, openSqlite, sqliteImages }, opened) };
 }
 
 /** For a single machine whose database is SQLite. */
 export function openSoleLog(
-  { folder, salt, tables }: Omit<AccessParts, 'member'>,
+  { folder, masterKeys, tables }: Omit<AccessParts, 'member'>,
   { clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
 ): Promise<SoleLog> {
   const { openSqlite, sqliteImages } = machine;
-  const parts = { path: sqlitePathIn(folder), tables, secret: salt, clock, random, log };
+  const parts = { path: sqlitePathIn(folder), tables, secret: masterKeys, clock, random, log };
   return SoleLog.open({ ...parts, openSqlite, sqliteImages, isWanted: () => hasDataDisks(folder) });
 }

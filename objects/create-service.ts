@@ -1,6 +1,7 @@
 /** Assembles the object service. */
 
 import { KeyedLocks, randomHex, soleThread, ThreadLocks } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { WorkFolder } from '#common/work/line-file';
 import { onceSuccessful } from '#common/work/once-successful';
 import { ReferenceClock } from '#quorum';
@@ -66,7 +67,7 @@ export interface ObjectServiceOptions
   /** This process alone writes and reads these tables; see `deletion-queue.ts`. */
   readonly soleCoordinator?: boolean;
   /** The cluster secret, which wraps encryption keys. Defaults to a random one. */
-  readonly secret?: Buffer;
+  readonly secret?: MasterSecret;
   /** The number of devices. Without it, erasure-coded policies are refused. */
   readonly deviceCount?: () => number;
   /** Those that take new data. Without them, background work leaves no headroom. */

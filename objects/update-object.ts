@@ -144,7 +144,7 @@ function ownBytes(info: ObjectInfo): ObjectInfo {
   return { ...info, system };
 }
 
-/** How often the object may change its master key between fetching a key and using it. */
+/** How often the object may change its data key between fetching a key and using it. */
 const keyTriesMax = 5;
 
 /** Row updates are decided synchronously, so a missing key is fetched and the update retried. */

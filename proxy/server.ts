@@ -12,6 +12,7 @@ import type {
   TrustedProxies,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { OutgoingGate } from '#common/outgoing-gate';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
 import { type ObjectService, withQuotas } from '#objects';
@@ -91,7 +92,7 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   /** The program's, for `mc admin info`. */
   readonly version?: string;
   /** The cluster secret, which encrypts session tokens and IAM keys. IAM and STS require it. */
-  readonly secret?: Buffer;
+  readonly secret?: MasterSecret;
   /** Added to `secret` for session tokens. A new value ends all sessions. */
   readonly sessionKey?: () => string | undefined;
   /** The process's counter of changes to IAM, which empties the caches of all workers. */

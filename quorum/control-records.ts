@@ -21,6 +21,7 @@ export type RecordKind =
   | 'database-log'
   | 'lost-log'
   | 'revocation'
+  | 'master-key'
   | 'region';
 
 export class ControlRecords<S extends TSchema> {

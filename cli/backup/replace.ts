@@ -8,6 +8,7 @@ import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { newSiteMarkerPath, restoreMarkerPath } from '#membership/folder/restore-marker';
+import { listKeyFiles } from '#membership/keys/key-files';
 import { excludedFromBackup } from '#server/operator/control-archive';
 import { clearEmptyDevices, restoreDeviceLinks } from './device-links.ts';
 import { ofLostSite } from './new-site.ts';
@@ -37,6 +38,7 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(systemFiles, marker, '');
   if (staysMember(folder, restored)) return replaceDatabase(folder, restored);
+  if (!isNewSite && haveSameKey(folder, restored)) keepNewerKeys(folder, restored);
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
   const lost = isNewSite ? fs.readdirSync(folder.root).filter((name) => ofLostSite.test(name)) : [];
@@ -88,7 +90,14 @@ export function getCluster(restored: DataFolder): ClusterFile {
   return cluster;
 }
 
-/** The master key outlasts the cluster ID, which a restore onto empty disks changes. */
+/** The disks may be sealed under a master key that is newer than the backup. */
+function keepNewerKeys(folder: DataFolder, restored: DataFolder): void {
+  for (const { path } of listKeyFiles(folder))
+    if (!fs.existsSync(restored.path(path)))
+      writePrivate(systemFiles, restored.path(path), fs.readFileSync(folder.path(path)));
+}
+
+/** The first master key outlasts the cluster ID, which a restore onto empty disks changes. */
 function haveSameKey(...folders: readonly [DataFolder, DataFolder]): boolean {
   const [one, other] = folders.map(({ path }) =>
     ifThere(() => fs.readFileSync(path('secrets', 'salt'), 'utf8')),

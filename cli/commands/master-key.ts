@@ -1,61 +1,58 @@
-/** `pileus master-key …`: the master keys of encrypted objects. */
+/** `pileus master-key …`: the key that seals all stored keys. */
 
 import type { Command } from 'commander';
 import { Failure } from '#common/failure';
-import { ifThere } from '#common/if-there';
 import { commandName } from '#common/system/environment';
-import type { KeyVersion } from '#core/control/calls/call-results';
 import { noteKeyExported } from '#membership/folder/data-disk-markers';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { call } from '#server/operator/client';
+import { findMasterKey } from '../keys/read-master-key.ts';
+import { replaceCommand, whereKept } from '../keys/replace-master-key.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
-import { renderTable } from './table.ts';
 
-function render(versions: readonly KeyVersion[]): string {
-  if (versions.length === 0) return 'no such key: it is created with the first encrypted object';
-  const rows = versions.map(({ name, version, created }) => [name, String(version), created]);
-  return renderTable(['name', 'version', 'created'], rows);
+function showCommand(): Command {
+  const about = 'show which key is in use, where it is kept, and whether its replacement has ended';
+  return cloudCommand('show', about).action(async (options: OutputOptions) => {
+    const state = await call(folderOf(options), 'master-key-show');
+    const { id, generation, pending } = state;
+    const progress =
+      pending === undefined
+        ? 'No former key opens a stored key.'
+        : `The replacement has not ended: ${pending}.`;
+    const lines = [`The master key ${id} is number ${generation}. ${whereKept(state)}`];
+    print(
+      options.json === true ? state : [...lines, ...(generation > 1 ? [progress] : [])].join('\n'),
+    );
+  });
 }
 
-function command(name: 'show' | 'rotate', description: string): Command {
-  return cloudCommand(name, description)
-    .argument('[key]', 'key name; SSE-S3 uses `default`', 'default')
-    .action(async (key: string, options: OutputOptions) => {
-      const versions = await call(folderOf(options), `key-${name}`, { key });
-      print(options.json === true ? versions : render(versions));
-    });
-}
+const recoveryOf = (folder: DataFolder): string =>
+  findMemberId(folder) === undefined
+    ? `If the system disk is lost, name each data disk: ${commandName} up --master-key FILE --device FOLDER`
+    : `If all system disks are lost, run this on one machine: ${commandName} up --master-key FILE --host ADDRESS --device FOLDER`;
 
 function exportCommand(): Command {
   const about =
     'print the key from which all others can be recovered; with the data disks, it brings back the cloud';
-  return cloudCommand('export', about).action((options: OutputOptions) => {
+  return cloudCommand('export', about).action(async (options: OutputOptions) => {
     const folder = folderOf(options);
-    const key = ifThere(() =>
-      folder.files.readFileSync(folder.path('secrets', 'salt'), 'utf8').trim(),
-    );
+    const key = await findMasterKey(folder);
     if (key === undefined) {
       const message = `There is no cloud in ${folder.root}. Specify its data folder with --data`;
       throw new Failure('missing', 'no-cloud', message);
     }
     print(options.json === true ? { masterKey: key } : key);
     noteKeyExported(folder);
-    const use =
-      findMemberId(folder) === undefined
-        ? `If the system disk is lost, name each data disk: ${commandName} up --master-key FILE --device FOLDER`
-        : `If all system disks are lost, run this on one machine: ${commandName} up --master-key FILE --host ADDRESS --device FOLDER`;
-    process.stderr.write(`Keep it secret, and away from the machines. It never changes.\n${use}\n`);
+    const advice = `Keep it secret, and away from the machines. Only \`${commandName} master-key replace\` changes it.`;
+    process.stderr.write(`${advice}\n${recoveryOf(folder)}\n`);
   });
 }
 
 export function masterKeyCommand(): Command {
-  return groupCommand(
-    'master-key',
-    "manage the keys of encrypted objects, and export the cloud's own",
-    [
-      command('show', 'show the versions of a key'),
-      command('rotate', 'create a key version for new objects; existing objects stay readable'),
-      exportCommand(),
-    ],
-  );
+  return groupCommand('master-key', 'export or replace the key that seals all stored keys', [
+    showCommand(),
+    exportCommand(),
+    replaceCommand(),
+  ]);
 }

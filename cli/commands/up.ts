@@ -145,7 +145,7 @@ export function upCommand(firstSettings?: string): Command {
       .addOption(allowSharedOption())
       .option(
         '--master-key <file>',
-        'bring back a cloud that has lost its system disks, from the disks of --device; a cluster prints how the other machines join',
+        'the exported key. It brings back a cloud that has lost its system disks, from the disks of --device, and a cluster prints how the other machines join. It also starts a cloud without its Vault, or from a backup that is older than the key',
       )
       .addOption(
         new Option(
@@ -185,7 +185,7 @@ export function upCommand(firstSettings?: string): Command {
         const key =
           options.masterKey === undefined || supervisor !== undefined
             ? undefined
-            : (await import('#server/start/returning-folder')).readMasterKey(options.masterKey);
+            : (await import('#membership/keys/key-files')).readExportedKey(options.masterKey);
         if (supervisor === undefined) {
           const lines = [
             ...environmentWarnings(process.env),
@@ -237,6 +237,8 @@ export function upCommand(firstSettings?: string): Command {
           await startDetached(folder, portBase ? { ...options, portBase } : options, only);
           warn(warningsOfStart(folder));
         } else {
+          // The start may be waiting for Vault.
+          if (key !== undefined) await takeUsedDisks(folder, { ...options, key }, choice);
           await waitUntilHealthy(folder);
           // A container's variable outlasts a later `ring apply --replicas`, so it only warns.
           const replicas = process.env.PILEUS_REPLICAS ? undefined : options.replicas;
@@ -255,7 +257,7 @@ export function upCommand(firstSettings?: string): Command {
 
 async function takeUsedDisks(
   folder: DataFolder,
-  { key, withoutMasterKey, device }: UpOptions & { readonly key: Buffer | undefined },
+  { key, withoutMasterKey, device }: UpOptions & { readonly key: string | undefined },
   choice: CloudStartOptions,
 ): Promise<void> {
   const isReturn = key !== undefined || withoutMasterKey === true;
@@ -263,6 +265,14 @@ async function takeUsedDisks(
   const returning = await import('#server/start/returning-folder');
   if (!isReturn) return await returning.refuseUsedDisks(folder, choice);
   await returning.writeFolderFromDisks(folder, key, choice);
+  if (key === undefined) return;
+  const { takeExportedKey } = await import('#membership/keys/unlock-keys');
+  const refusal = await takeExportedKey(folder, key);
+  if (refusal === undefined) return;
+  const again = 'pileus master-key replace FILE --vault URL --vault-token-file FILE';
+  warn([
+    `${refusal}. The data folder now has the master key in the clear. To let Vault wrap it, run \`${again}\``,
+  ]);
 }
 
 /** The output of a detached cloud is a file beside the log, which nothing rotates. */

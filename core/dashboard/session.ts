@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Clock, isFailure, type Random } from '#common';
+import { chainOf, type MasterSecret } from '#common/crypto/master-keys';
 import { AtRestCipher } from '#core/identity/follower';
 
 export interface Session {
@@ -20,7 +21,7 @@ export interface Session {
 }
 
 export interface CookieOptions {
-  readonly sealer: AtRestCipher;
+  readonly sealer: Pick<AtRestCipher, 'seal' | 'open'>;
   readonly clock: Clock;
   readonly port: number;
   readonly isSecure: (request: IncomingMessage) => boolean;
@@ -85,12 +86,14 @@ export class SessionCookies {
 
 type Opening = Pick<CookieOptions, 'sealer' | 'clock' | 'idleMs'>;
 
-/** `salt` is the same in the whole cluster, so that every node can decrypt every cookie. */
-export const sessionCipher = (salt: Buffer, random: Random): AtRestCipher =>
-  new AtRestCipher(
-    createHash('sha256').update('pileus dashboard sessions').update(salt).digest(),
-    random,
-  );
+/** Every node has the master key, and can decrypt every cookie. A replacement ends all sessions. */
+export function sessionCipher(secret: MasterSecret, random: Random): CookieOptions['sealer'] {
+  const cipher = () => {
+    const key = createHash('sha256').update('pileus dashboard sessions').update(chainOf(secret)[0]);
+    return new AtRestCipher(key.digest(), random);
+  };
+  return { seal: (...call) => cipher().seal(...call), open: (...call) => cipher().open(...call) };
+}
 
 /** For a process that only reads sessions and does not have the cookie's name. */
 export function findAnySession(request: IncomingMessage, options: Opening): Session | undefined {

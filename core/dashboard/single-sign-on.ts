@@ -18,7 +18,7 @@ export type { SignOns };
 export interface SingleSignOnOptions {
   readonly signOns: () => SignOns;
   readonly identity: Pick<Identity, 'signOn'>;
-  readonly sealer: AtRestCipher;
+  readonly sealer: Pick<AtRestCipher, 'seal' | 'open'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly port: number;

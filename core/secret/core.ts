@@ -3,7 +3,7 @@ import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#core/api';
 import type { Operations } from '#core/operations';
 import type { Quotas } from '#core/quotas';
-import { type MasterKeys, PayloadCipher } from './encryption.ts';
+import { type DataKeys, PayloadCipher } from './encryption.ts';
 import type { KeyCopies } from './key-copies.ts';
 import { quotaDeclarations } from './quotas.ts';
 import type { SecretSettings } from './settings.ts';
@@ -18,7 +18,7 @@ export type KeyUsers = (keyId: string) => Promise<readonly (string | null)[]>;
 export interface SecretCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
-  readonly masterKeys: MasterKeys;
+  readonly dataKeys: DataKeys;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
   /** Undefined without block storage. */
@@ -38,7 +38,7 @@ export class SecretCore extends ServiceCore<SecretTables> {
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.quotas.add(quotaDeclarations(options.settings));
-    this.cipher = new PayloadCipher(options.masterKeys, options.random);
+    this.cipher = new PayloadCipher(options.dataKeys, options.random);
     this.keyCopies = options.keyCopies;
     this.settings = options.settings;
     this.keyUsers = options.keyUsers ?? (async () => []);

@@ -1,13 +1,13 @@
 /**
  * Envelope encryption of payloads (`docs/formats/secret-payload.md`). Each has its own key, wrapped
- * by the newest master key. The secret's ID is authenticated too, so a payload cannot be moved to
+ * by the newest data key. The secret's ID is authenticated too, so a payload cannot be moved to
  * another row.
  */
 import { Buffer } from 'node:buffer';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';
 
-/** Versioned master keys. Keys wrapped by an older version can still be unwrapped. */
-export interface MasterKeys {
+/** Versioned data keys. Keys wrapped by an older version can still be unwrapped. */
+export interface DataKeys {
   makeKey(name: string): Promise<{ readonly key: Buffer; readonly sealed: string }>;
   openKey(name: string, wrapped: string): Promise<Buffer>;
 }
@@ -17,28 +17,28 @@ export interface EncryptedPayload {
   readonly sealed_key: string;
 }
 
-/** `pileus master-key rotate secrets` creates a new version of this key. */
-export const masterKeyName = 'secrets';
+/** `pileus data-key rotate secrets` creates a new version of this key. */
+export const dataKeyName = 'secrets';
 const version = 1;
 const headBytes = 1 + gcmNonceBytes + gcmTagBytes;
 
 export class PayloadCipher {
-  private readonly keys: MasterKeys;
+  private readonly keys: DataKeys;
   private readonly random: Random;
 
-  constructor(keys: MasterKeys, random: Random) {
+  constructor(keys: DataKeys, random: Random) {
     this.keys = keys;
     this.random = random;
   }
 
   async seal(secretId: string, payload: Buffer): Promise<EncryptedPayload> {
-    const { key, sealed } = await this.keys.makeKey(masterKeyName);
+    const { key, sealed } = await this.keys.makeKey(dataKeyName);
     const text = encryptPayload(key, secretId, payload, this.random.bytes(gcmNonceBytes));
     return { payload: text.toString('base64'), sealed_key: sealed };
   }
 
   async open(secretId: string, encrypted: EncryptedPayload): Promise<Buffer> {
-    const key = await this.keys.openKey(masterKeyName, encrypted.sealed_key);
+    const key = await this.keys.openKey(dataKeyName, encrypted.sealed_key);
     return decryptPayload(key, secretId, Buffer.from(encrypted.payload, 'base64'));
   }
 }

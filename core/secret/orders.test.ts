@@ -16,7 +16,7 @@ const id = '00000000-0000-4000-8000-000000000001';
 it('completes exactly once after a crash at any point', async () => {
   const { points } = await crashTestWorkflow(async () => {
     const database = new TestDatabase('sqlite');
-    const masterKeys = memoryKeys();
+    const dataKeys = memoryKeys();
     let state: State;
     return {
       open: async (reached) => {
@@ -30,7 +30,7 @@ it('completes exactly once after a crash at any point', async () => {
             const { service } = await createSecrets({
               ...parts,
               keyCopies: memoryCopies(),
-              masterKeys,
+              dataKeys,
               settings,
               authenticate,
             });

@@ -1,7 +1,8 @@
-/** Copies of volume keys in the storage, encrypted with the cluster secret (control-record.md). */
-import { hkdfSync } from 'node:crypto';
+/** Copies of volume keys in the storage, encrypted with the master key (control-record.md). */
+
 import { Type } from 'typebox';
-import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
+import { Failure, type Random } from '#common';
+import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 import type { KeyCopies, KeyCopy } from './key-copies.ts';
@@ -10,27 +11,25 @@ const schema = Type.Object({ projectId: Type.String(), sealed: Type.String() });
 
 export interface StoredKeysParts {
   readonly tables: Rows;
-  readonly secret: Buffer;
+  readonly secret: MasterSecret;
   readonly random: Random;
 }
 
 export class StoredKeys implements KeyCopies {
   private readonly records: ControlRecords<typeof schema>;
   private readonly kind: string;
-  private readonly root: Buffer;
-  private readonly random: Random;
+  private readonly sealer: Sealer;
 
   constructor(kind: 'volume-key' | 'operator-key', { tables, secret, random }: StoredKeysParts) {
     this.records = new ControlRecords(tables, kind, schema);
     this.kind = kind;
-    this.root = Buffer.from(hkdfSync('sha256', secret, '', 'pileus volume keys', 32));
-    this.random = random;
+    this.sealer = new Sealer(secret, 'volume keys', random);
   }
 
   async find(id: string): Promise<KeyCopy | undefined> {
     const record = await this.records.find(id);
     if (record === undefined) return undefined;
-    const key = decryptGcm(this.root, Buffer.from(record.sealed, 'base64'), this.nameOf(id));
+    const key = this.sealer.open(Buffer.from(record.sealed, 'base64'), this.nameOf(id));
     if (key !== undefined) return { key, projectId: record.projectId };
     const message =
       "A stored volume key cannot be decrypted with this cluster's secret. Restore the secrets folder from a backup of this cloud";
@@ -38,8 +37,7 @@ export class StoredKeys implements KeyCopies {
   }
 
   async put(id: string, { key, projectId }: KeyCopy): Promise<void> {
-    const nonce = this.random.bytes(gcmNonceBytes);
-    const sealed = encryptGcm(this.root, key, { nonce, aad: this.nameOf(id) }).toString('base64');
+    const sealed = this.sealer.seal(key, this.nameOf(id)).toString('base64');
     await this.records.put(id, { projectId, sealed });
   }
 
@@ -51,7 +49,7 @@ export class StoredKeys implements KeyCopies {
     return this.records.ids();
   }
 
-  private nameOf(id: string): Buffer {
-    return Buffer.from(`${this.kind}/${id}`);
+  private nameOf(id: string): string {
+    return `${this.kind}/${id}`;
   }
 }

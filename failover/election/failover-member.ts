@@ -19,7 +19,7 @@ type Hooks =
   'addStatus' | 'addCalls' | 'addToControlPlane' | 'addJoinStep' | 'onJoin' | 'onCaRotation';
 
 export interface FailoverMember
-  extends Pick<MemberContext, 'folder' | 'only' | 'salt' | 'peers' | Hooks> {
+  extends Pick<MemberContext, 'folder' | 'only' | 'masterKeys' | 'peers' | Hooks> {
   readonly context: FailoverContext;
   readonly leadership: Omit<Leadership, 'switchover'>;
   readonly shared: Pick<MemberContext['shared'], 'get' | 'set' | 'follow'>;

@@ -1,7 +1,8 @@
 /** The log's head, and its encrypted entries and snapshots (docs/formats/database-log.md). */
-import { hkdfSync } from 'node:crypto';
+
 import { type Static, Type } from 'typebox';
-import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
+import { Failure, type Random } from '#common';
+import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { RowRef, Rows } from '#quorum';
 import { ControlRecords, table } from '#quorum/control-records';
 
@@ -19,7 +20,7 @@ export type LogItemKind = 'entry' | 'snapshot';
 
 export interface LogRowsParts {
   readonly tables: Rows;
-  readonly secret: Buffer;
+  readonly secret: MasterSecret;
   readonly random: Random;
 }
 
@@ -37,12 +38,12 @@ const refOf = (sort: string): RowRef => ({ table, partition, sort });
 export class LogRows {
   private readonly parts: LogRowsParts;
   private readonly records: ControlRecords<typeof LogHead>;
-  private readonly key: Buffer;
+  private readonly sealer: Sealer;
 
   constructor(parts: LogRowsParts) {
     this.parts = parts;
     this.records = new ControlRecords(parts.tables, partition, LogHead);
-    this.key = Buffer.from(hkdfSync('sha256', parts.secret, '', 'pileus database log', 32));
+    this.sealer = new Sealer(parts.secret, 'database log', parts.random);
   }
 
   findHead(): Promise<LogHead | undefined> {
@@ -66,12 +67,12 @@ export class LogRows {
     id: string,
     content: AsyncIterable<Buffer> | Iterable<Buffer>,
   ): Promise<void> {
-    const { tables, random } = this.parts;
+    const { tables } = this.parts;
     let count = 0;
     const put = (bytes: Buffer, isLast: boolean) => {
       const sort = `${kind}/${id}/${positionOf(count++)}`;
       const plain = Buffer.concat([Buffer.of(Number(isLast)), bytes]);
-      const body = encryptGcm(this.key, plain, { nonce: random.bytes(gcmNonceBytes), aad: sort });
+      const body = this.sealer.seal(plain, sort);
       return tables.put(refOf(sort), { meta, bytes: 0, body }, { frees: true });
     };
     let rest = Buffer.alloc(0);
@@ -90,7 +91,7 @@ export class LogRows {
       const sort = `${kind}/${id}/${positionOf(part)}`;
       const row = await this.parts.tables.get(refOf(sort), { body: true });
       const plain = row?.meta.equals(meta)
-        ? row.body && decryptGcm(this.key, row.body, sort)
+        ? row.body && this.sealer.open(row.body, sort)
         : undefined;
       if (plain === undefined)
         throw new Failure(

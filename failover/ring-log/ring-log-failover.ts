@@ -29,9 +29,9 @@ export class RingLogFailover implements FailoverMode {
   private isDropped = false;
 
   constructor(member: FailoverMember, isInUse: () => boolean, opened: Undo) {
-    const { cluster, salt, context, peers, leadership, folder } = member;
+    const { cluster, masterKeys, context, peers, leadership, folder } = member;
     this.member = member;
-    this.rows = new LogRows({ tables: cluster.tables, secret: salt, random: context.random });
+    this.rows = new LogRows({ tables: cluster.tables, secret: masterKeys, random: context.random });
     peers.offer<TakeoverCalls>(service, { takeOver: () => this.takeOver() });
     const run = async () => {
       if (!hasQuorum(peers)) return;

@@ -1,5 +1,5 @@
 /**
- * The master key salts the placement of rows and blobs, so another key would not find them. Each
+ * The first master key salts the placement of rows and blobs, so another would not find them. Each
  * device stores the hash with the name, however. This collects those that differ, and moves no
  * data. Rows that only their own key can decrypt are left out: each key has its own set of them.
  */
@@ -16,7 +16,8 @@ import { exposureOf } from '../ring/ring-exposure.ts';
 export interface PlacementSearch {
   readonly map: ClusterMap;
   readonly devices: ReadonlyMap<number, DeviceService>;
-  readonly masterKey: Buffer;
+  /** The first master key. */
+  readonly salt: Buffer;
   /** The operator has supplied the key, so something must be placed by it. */
   readonly isKeyKnown: boolean;
 }
@@ -24,13 +25,13 @@ export interface PlacementSearch {
 const pageMax = 2_000;
 const retryMs = 500;
 const keyBound =
-  /^(object-key\/|control-record\/(database-log|volume-key|operator-key|region)$|dialect-record\/(iam-|key-use |backup cloud$))/;
+  /^(object-key\/|control-record\/(database-log|volume-key|operator-key|region|master-key)$|dialect-record\/(iam-|key-use |notification-target |backup cloud$))/;
 
 export async function findFormerPlacement(
   folder: DataFolder,
-  { map, devices, masterKey, isKeyKnown }: PlacementSearch,
+  { map, devices, salt, isKeyKnown }: PlacementSearch,
 ): Promise<void> {
-  const [hasher, former] = [new KeyHasher(masterKey), new FormerHashes()];
+  const [hasher, former] = [new KeyHasher(salt), new FormerHashes()];
   const unread = new Set<number>();
   const scanAll = (scan: (device: DeviceService) => Promise<void>) =>
     Promise.all(

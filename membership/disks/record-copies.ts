@@ -2,6 +2,7 @@
  * The encrypted copy of the cluster record on each data disk (docs/formats/record-copy.md).
  * With the master key, any one of them has all keys and settings of the cluster.
  */
+
 import { hash, hkdfSync } from 'node:crypto';
 import { join } from 'node:path';
 import {
@@ -18,6 +19,7 @@ import { unlessHung } from '#common/system/unless-hung';
 import type { ServiceSet } from '../endpoints.ts';
 import type { DataFolder, FolderAccess } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
+import type { FolderKeys } from '../keys/folder-keys.ts';
 import { type ClusterRecord, decodeRecord, encodeRecord } from '../record/cluster-record.ts';
 import { isNewer, type RecordState } from '../record/replicated-record.ts';
 import { ifReadable } from './block-devices.ts';
@@ -42,9 +44,12 @@ export function encodeRecordCopy({ only, state }: RecordCopy, masterKey: Buffer,
 }
 
 /** Undefined if the copy is corrupt, of a newer release, or has another key. */
-export function decodeRecordCopy(bytes: Buffer, masterKey: Buffer): RecordCopy | undefined {
+export function decodeRecordCopy(bytes: Buffer, keys: readonly Buffer[]): RecordCopy | undefined {
   if (!bytes.subarray(0, magic.length).equals(magic)) return undefined;
-  const text = decryptGcm(keyOf(masterKey), bytes.subarray(magic.length), magic)?.toString();
+  const text = keys
+    .values()
+    .map((key) => decryptGcm(keyOf(key), bytes.subarray(magic.length), magic)?.toString())
+    .find((opened) => opened !== undefined);
   if (text === undefined) return undefined;
   const state = decodeRecord(text.slice(text.indexOf('\n') + 1), recordCopyFile);
   return { only: text.startsWith('storage\n') ? 'storage' : 'all', state };
@@ -79,7 +84,7 @@ export function newestCopy(copies: readonly (RecordCopy | undefined)[]): RecordC
 
 export interface RecordCopiesParts {
   readonly folder: DataFolder;
-  readonly masterKey: Buffer;
+  readonly masterKeys: FolderKeys;
   readonly random: Random;
   readonly log: Logger;
 }
@@ -100,8 +105,13 @@ export class RecordCopies {
    * repeated by the next call.
    */
   async write(copy: RecordCopy, marks: ReadonlyMap<number, string>): Promise<number> {
-    const { folder, log } = this.parts;
-    const { term, serial } = copy.state.committed;
+    const { folder, log, masterKeys } = this.parts;
+    // Invariant: a former key opens no copy that has its successor.
+    const { committed, accepted } = copy.state;
+    const masterKey = masterKeys.findKeyOfRecord(Object.keys(committed.value.files));
+    const isPending = masterKeys.findKeyOfRecord(Object.keys(accepted.value.files)) !== masterKey;
+    if (masterKey === undefined || isPending) return 0;
+    const { term, serial } = committed;
     const versionOf = (mark: string) => `${mark} ${term} ${serial}`;
     const writeOne = async ([id, mark]: readonly [number, string]) => {
       const [device, version] = [deviceName(id), versionOf(mark)];
@@ -112,7 +122,7 @@ export class RecordCopies {
       const write = () =>
         this.turns.within(device, async () => {
           if (!this.written.get(id)) await this.keepForeign(path);
-          const bytes = encodeRecordCopy(copy, this.parts.masterKey, this.parts.random);
+          const bytes = encodeRecordCopy(copy, masterKey, this.parts.random);
           await replaceWhole(folder.disk, join(path, recordCopyFile), bytes);
           this.written.set(id, version);
         });
@@ -131,9 +141,9 @@ export class RecordCopies {
 
   /** Its key may still turn up. */
   private async keepForeign(path: string): Promise<void> {
-    const { folder, masterKey } = this.parts;
+    const { folder, masterKeys } = this.parts;
     const present = await ifReadable(folder.files.promises.readFile(join(path, recordCopyFile)));
-    if (present !== undefined && decodeRecordCopy(present, masterKey) === undefined)
+    if (present !== undefined && decodeRecordCopy(present, masterKeys.chain('fresh')) === undefined)
       await keepFormerCopy(folder, path, present);
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Undo } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { Cluster } from '#quorum';
 import type { CallTable, HandlersOf } from '#wire/operator/call-table';
 import type { ControlHandler } from '#wire/operator/protocol';
@@ -101,6 +102,8 @@ export interface SharedState {
   follow(listener: () => void): () => void;
   /** Distributes this member's new and changed files now. `shared-paths.ts` lists them. */
   shareFiles(): Promise<void>;
+  /** Adds a shared file that no member has before a majority has stored it. */
+  addFile(path: string, text: string): Promise<void>;
 }
 
 /** The address or name at which clients reach whichever member is alive. */
@@ -154,7 +157,7 @@ export interface MemberContext {
   readonly baseAddress: BaseAddress;
   readonly only: ServiceSet;
   readonly context: MembershipContext;
-  readonly salt: Buffer;
+  readonly masterKeys: MasterSecret;
   readonly peers: Peers;
   readonly reports: Pick<HeartbeatReports, 'add'>;
   readonly leadership: Leadership;

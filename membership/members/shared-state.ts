@@ -37,6 +37,10 @@ export function openSharedState(core: MemberCore, controller: ControllerClient):
           : core.mesh.of<SharedCalls>(core.mesh.self.name, 'shared');
       await calls.set(key, json);
     },
+    addFile: async (path, text) => {
+      const edit = { path, before: undefined, after: Buffer.from(text).toString('base64') };
+      await (await controller.of<SharedCalls>('shared')).edit([edit]);
+    },
     shareFiles: async () => {
       if (record.isLeading) return core.commit();
       const edits = await core.scanFiles();

@@ -59,8 +59,9 @@ export const remainingExposure: readonly Exposure[] = [
       'list them with `pileus volume attachments VOLUME`, and renew each with `pileus volume detach VOLUME ATTACHMENT` and `pileus volume export VOLUME`. Detach and attach the volumes of servers with `openstack`',
   },
   {
-    secret: 'the master keys of encrypted objects and volumes, and the data on its disks',
-    remedy: 'run `pileus master-key rotate` for new objects, and erase its disks',
+    secret: 'the master key, the keys of encrypted objects and volumes, and the data on its disks',
+    remedy:
+      'run `pileus master-key replace FILE`, `pileus data-key rotate` and `pileus data-key retire`, and erase its disks',
   },
   {
     secret: "the ACME account and the certificate's key, and the credentials in settings files",

@@ -30,6 +30,6 @@ test.each([
   for (const { key, sealed } of later) expect(await open().openKey('k', sealed)).toEqual(key);
   for (const { sealed } of made.slice(kept))
     await expect(open().openKey('k', sealed)).rejects.toThrow(
-      withCode('encryption-key-missing', 'of the master key k is missing'),
+      withCode('encryption-key-missing', 'of the data key k is missing'),
     );
 });

@@ -1,5 +1,5 @@
 /**
- * Named, versioned master keys. Each version is a row, wrapped with the cluster secret, which is in
+ * Named, versioned data keys. Each version is a row, wrapped with the master key, which is in
  * no table. New objects use the newest version, and record it so that they stay readable after a
  * rotation.
  *
@@ -7,8 +7,15 @@
  * used. A new version is therefore numbered by the clock, so that no object can already name it.
  */
 import { Buffer } from 'node:buffer';
-import { hkdfSync } from 'node:crypto';
-import { type Clock, decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
+import {
+  type Clock,
+  decryptGcm,
+  encryptGcm,
+  type Facts,
+  gcmNonceBytes,
+  type Random,
+} from '#common';
+import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { RowRef, StoredRow, Tables } from '#quorum';
 import { objectFailure } from '../failures.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
@@ -19,13 +26,15 @@ export const defaultKeyName = 'default';
 const nameForm = /^[\w./:@=+-]{1,256}$/;
 const versionDigits = 5;
 
-export interface MasterKey {
+export interface DataKey {
   readonly name: string;
   readonly version: number;
   readonly createdUs: number;
+  /** No object used it when its retirement ended. It still opens. */
+  readonly isRetired: boolean;
 }
 
-interface OpenKey extends MasterKey {
+interface OpenKey extends DataKey {
   readonly key: Buffer;
 }
 
@@ -33,22 +42,26 @@ export interface KeyStoreOptions {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly random: Random;
-  /** The cluster secret, which wraps the master keys. */
-  readonly secret: Buffer;
+  /** The master key, which wraps the data keys. */
+  readonly secret: MasterSecret;
 }
 
 const knownMax = 1_000;
+/** How late a process may notice a rotation. */
+export const newestCacheMs = 10_000;
+/** These are created at their first use. The second is Amazon's name for its own key. */
+const builtInNames = [defaultKeyName, 'alias/aws/s3'];
 
 export class KeyStore {
   private readonly options: KeyStoreOptions;
-  private readonly root: Buffer;
+  private readonly sealer: Sealer;
   private readonly known = new Map<string, OpenKey>();
   /** Caches each key's newest version, which bounds how late a rotation is noticed. */
   private readonly newest = new Map<string, { readonly key: OpenKey; readonly untilMs: number }>();
 
   constructor(options: KeyStoreOptions) {
     this.options = options;
-    this.root = Buffer.from(hkdfSync('sha256', options.secret, '', 'pileus object keys', 32));
+    this.sealer = new Sealer(options.secret, 'object keys', options.random);
   }
 
   /** The same keys as these tables have them, with nothing cached. */
@@ -57,52 +70,73 @@ export class KeyStore {
   }
 
   /** Not paged, because there are few keys and versions. */
-  async list(name: string): Promise<readonly MasterKey[]> {
+  async list(name: string): Promise<readonly DataKey[]> {
     const page = await this.options.tables.list({ table, partition: name, limit: 10_000 });
-    return page.entries.flatMap(({ row }) =>
-      row === undefined
-        ? []
-        : [
-            {
-              name,
-              version: Number(row.sort),
-              createdUs: new JsonRow('k', row.meta).number('createdUs'),
-            },
-          ],
-    );
+    return page.entries.flatMap(({ row }) => (row === undefined ? [] : describe(name, row)));
   }
 
   /** Creates the next version of a key, or its first. */
-  async rotate(name: string): Promise<MasterKey> {
+  async rotate(name: string): Promise<DataKey> {
     checkName(name);
     const last = (await this.list(name)).at(-1)?.version;
-    const { key: _, ...master } = await this.create(name, last);
+    const { key: _, ...dataKey } = await this.create(name, last);
     this.newest.delete(name);
-    return master;
+    return dataKey;
   }
 
-  /** A data key for one body, in plaintext and (`sealed`) wrapped with the newest master key. */
+  /** A mistyped name must not get a key of its own. */
+  async checkExists(name: string): Promise<void> {
+    checkName(name);
+    if (builtInNames.includes(name) || this.newest.has(name)) return;
+    if ((await this.list(name)).length > 0) return;
+    const message = `There is no data key ${name}. Check the name, or create the key with \`pileus data-key create ${name}\``;
+    throw objectFailure('encryption-key-missing', message, { facts: { name } });
+  }
+
+  async markRetired(name: string, below: number): Promise<void> {
+    const mark = (row: StoredRow | undefined) =>
+      row ? jsonRowValue('k', { ...new JsonRow('k', row.meta).values, retired: true }) : 'keep';
+    for (const { version, isRetired } of await this.list(name))
+      if (version < below && !isRetired)
+        await this.options.tables.update(refOf(name, version), mark, { frees: true });
+  }
+
+  /** Moves a wrapped key from an earlier version to `target`. It gives undefined for any other. */
+  async rewrapper(name: string, target: number): Promise<(wrapped: string) => string | undefined> {
+    const keys = new Map<number, Buffer>();
+    for (const { version } of await this.list(name))
+      if (version < target) keys.set(version, (await this.versionOf(name, version)).key);
+    const { key } = await this.versionOf(name, target);
+    return (wrapped) => {
+      const [version, text = ''] = wrapped.split('.');
+      // An object whose version is lost stays as it is, and `verify` names it.
+      const former = keys.get(Number(version));
+      return former && `${target}.${wrap(key, unwrap(former, text), this.options.random)}`;
+    };
+  }
+
+  /** A key for one body, in plaintext and (`sealed`) wrapped with the newest data key. */
   async makeKey(
     name: string,
     supplied?: Buffer,
   ): Promise<{ readonly key: Buffer; readonly sealed: string }> {
-    const master = await this.newestOf(name);
+    const dataKey = await this.newestOf(name);
     const key = supplied ?? this.options.random.bytes(32);
-    const wrapped = wrap(master.key, key, this.options.random);
-    return { key, sealed: `${master.version}.${wrapped}` };
+    const wrapped = wrap(dataKey.key, key, this.options.random);
+    return { key, sealed: `${dataKey.version}.${wrapped}` };
   }
 
   async openKey(name: string, wrapped: string): Promise<Buffer> {
     const cut = wrapped.indexOf('.');
-    const master = await this.versionOf(name, Number(wrapped.slice(0, cut)));
-    return unwrap(master.key, wrapped.slice(cut + 1));
+    const dataKey = await this.versionOf(name, Number(wrapped.slice(0, cut)));
+    return unwrap(dataKey.key, wrapped.slice(cut + 1));
   }
 
-  /** Unwraps synchronously. Undefined unless the master key is cached. */
+  /** Unwraps synchronously. Undefined unless the data key is cached. */
   openCached(name: string, wrapped: string): Buffer | undefined {
     const cut = wrapped.indexOf('.');
-    const master = this.known.get(`${Number(wrapped.slice(0, cut))} ${name}`);
-    return master === undefined ? undefined : unwrap(master.key, wrapped.slice(cut + 1));
+    const dataKey = this.known.get(`${Number(wrapped.slice(0, cut))} ${name}`);
+    return dataKey === undefined ? undefined : unwrap(dataKey.key, wrapped.slice(cut + 1));
   }
 
   private async newestOf(name: string): Promise<OpenKey> {
@@ -113,7 +147,7 @@ export class KeyStore {
     const version = (await this.list(name)).at(-1)?.version;
     const key = await (version === undefined ? this.create(name) : this.versionOf(name, version));
     if (this.newest.size >= knownMax) this.newest.clear();
-    this.newest.set(name, { key, untilMs: nowMs + 10_000 });
+    this.newest.set(name, { key, untilMs: nowMs + newestCacheMs });
     return key;
   }
 
@@ -122,7 +156,7 @@ export class KeyStore {
     if (known !== undefined) return known;
     const row = await this.options.tables.get(refOf(name, version));
     if (row === undefined) {
-      const message = `Version ${version} of the master key ${name} is missing. Check it with \`pileus master-key show ${name}\``;
+      const message = `Version ${version} of the data key ${name} is missing. Check it with \`pileus data-key show ${name}\``;
       throw objectFailure('encryption-key-missing', message, { facts: { name, version } });
     }
     return this.remember(this.decode(name, row));
@@ -133,7 +167,7 @@ export class KeyStore {
     const nowS = Math.floor(this.options.clock.nowUs() / 1e6);
     const version = Math.max(nowS, last + 1, (this.newest.get(name)?.key.version ?? 0) + 1);
     const fresh = this.options.random.bytes(32);
-    const wrapped = wrap(this.root, fresh, this.options.random);
+    const wrapped = this.sealer.seal(fresh).toString('base64url');
     const value = jsonRowValue('k', { createdUs: this.options.clock.nowUs(), sealed: wrapped });
     await retryUnknownOutcome(() =>
       this.options.tables.update(refOf(name, version), (present) =>
@@ -147,8 +181,9 @@ export class KeyStore {
 
   private decode(name: string, row: StoredRow): OpenKey {
     const values = new JsonRow('k', row.meta);
-    const key = unwrap(this.root, values.text('sealed'), { name });
-    return { name, version: Number(row.sort), createdUs: values.number('createdUs'), key };
+    const key = this.sealer.open(Buffer.from(values.text('sealed'), 'base64url'));
+    if (key === undefined) throw undecryptable({ name });
+    return { ...describe(name, row), key };
   }
 
   private remember(key: OpenKey): OpenKey {
@@ -158,9 +193,15 @@ export class KeyStore {
   }
 }
 
+function describe(name: string, { sort, meta }: StoredRow): DataKey {
+  const values = new JsonRow('k', meta);
+  const [createdUs, isRetired] = [values.number('createdUs'), values.has('retired')];
+  return { name, version: Number(sort), createdUs, isRetired };
+}
+
 function checkName(name: string): void {
   if (!nameForm.test(name)) {
-    const message = 'Invalid master key name. Check its length and characters';
+    const message = 'Invalid data key name. Check its length and characters';
     throw objectFailure('encryption-key-missing', message, { facts: { length: name.length } });
   }
 }
@@ -174,12 +215,14 @@ function wrap(under: Buffer, secret: Buffer, random: Random): string {
   return encryptGcm(under, secret, { nonce }).toString('base64url');
 }
 
-function unwrap(under: Buffer, text: string, facts = {}): Buffer {
+function unwrap(under: Buffer, text: string): Buffer {
   const key = decryptGcm(under, Buffer.from(text, 'base64url'));
-  if (key === undefined) {
-    const message =
-      'A stored key cannot be decrypted. Check that secrets/salt belongs to this cluster';
-    throw objectFailure('encryption-key-missing', message, { facts });
-  }
+  if (key === undefined) throw undecryptable({});
   return key;
+}
+
+function undecryptable(facts: Facts): Error {
+  const message =
+    "A stored key cannot be decrypted. Check that secrets/ has this cluster's newest master key, with `pileus master-key show`";
+  return objectFailure('encryption-key-missing', message, { facts });
 }

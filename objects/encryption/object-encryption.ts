@@ -9,7 +9,7 @@ import { type BodyKey, cipherBuffer, cipherStream } from './body-cipher.ts';
 import { decryptMetadata, encryptedMetadataField, encryptMetadata } from './encrypted-metadata.ts';
 import { defaultKeyName, type KeyStore } from './key-store.ts';
 
-/** A system field: `AES256` or `aws:kms` for a master key, `SSE-C` for a customer's key. */
+/** A system field: `AES256` or `aws:kms` for a data key, `SSE-C` for a customer's key. */
 export const encryptionField = 'sse';
 export const keyNameField = 'sse-key-name';
 const wrappedKeyField = 'sse-key';
@@ -38,6 +38,9 @@ export interface WriteKey extends BodyKey {
   readonly fields: Fields;
   readonly encryptsMetadata?: boolean;
 }
+
+/** The system fields with the object's key under a newer version, if they need that. */
+export type Rewrap = (system: Fields) => Fields | undefined;
 
 const ivBytes = 16;
 
@@ -77,11 +80,10 @@ export class ObjectEncryption {
 
   /**
    * The source's key, for a copy that keeps its ciphertext. Undefined unless the copy is to have
-   * the same customer key, or the same version of the same master key.
+   * the same customer key, or the same version of the same data key.
    */
   async forCopy(source: Fields, wanted: WriteKey): Promise<WriteKey | undefined> {
-    if (masterKeyOf(source) !== masterKeyOf(wanted.fields) || partIvsField in source)
-      return undefined;
+    if (dataKeyOf(source) !== dataKeyOf(wanted.fields) || partIvsField in source) return undefined;
     const iv = source[ivField] ?? '';
     const isCustomers = source[encryptionField] === 'SSE-C';
     if (isCustomers && proofOf(wanted.key, iv) !== source[customerProofField]) return undefined;
@@ -98,7 +100,7 @@ export class ObjectEncryption {
     return key === undefined ? undefined : { key, iv: this.random.bytes(ivBytes) };
   }
 
-  /** The fields with the data key in plaintext, for `wrap` in any region. Never stored. */
+  /** The fields with the object's key in plaintext, for `wrap` in any region. Never stored. */
   async unwrap(system: Fields): Promise<Fields> {
     const key =
       system[wrappedKeyField] === undefined ? undefined : await this.keyOf(system, undefined);
@@ -110,6 +112,15 @@ export class ObjectEncryption {
     if (key === undefined) return system;
     const { sealed: wrapped } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
     return { ...system, [keyNameField]: name, [wrappedKeyField]: wrapped };
+  }
+
+  async rewrapper(name: string, version: number): Promise<Rewrap> {
+    const rewrap = await this.keys.rewrapper(name, version);
+    return (system) => {
+      const isOfKey = (system[keyNameField] ?? defaultKeyName) === name;
+      const wrapped = isOfKey ? rewrap(system[wrappedKeyField] ?? '') : undefined;
+      return wrapped === undefined ? undefined : { ...system, [wrappedKeyField]: wrapped };
+    };
   }
 
   /** Returns the fields with the metadata encrypted. */
@@ -159,8 +170,8 @@ export class ObjectEncryption {
   }
 }
 
-/** Equal for objects whose keys are wrapped with the same version of the same master key. */
-export const masterKeyOf = (system: Fields): string =>
+/** Equal for objects whose keys are wrapped with the same version of the same data key. */
+export const dataKeyOf = (system: Fields): string =>
   [system[encryptionField], system[keyNameField], system[wrappedKeyField]?.split('.')[0]].join();
 
 /** Verifies a customer's key without storing it. */

@@ -6,7 +6,7 @@ import { type Failure, isFailure } from '#common';
 import type { Tables } from '#quorum';
 import { openStored } from '../blobs/stored-object.ts';
 import type { ObjectContext } from '../context.ts';
-import { encryptionField, masterKeyOf, ObjectEncryption } from '../encryption/object-encryption.ts';
+import { dataKeyOf, encryptionField, ObjectEncryption } from '../encryption/object-encryption.ts';
 import type { Fields } from '../fields.ts';
 import { isDynamic, openSegments } from '../large-objects.ts';
 import type { ObjectInfo, ObjectService } from '../object-service.ts';
@@ -43,7 +43,7 @@ export const hasCustomerKey = ({ system }: Pick<StoredItem, 'system'>): boolean 
 export const hasDependencies = (item: StoredItem): boolean =>
   item.blobs.length > 0 || encryptionField in item.system || isManifest(item.info);
 
-/** Lives for one batch, and reads each master key once: a cached key may have lost its row. */
+/** Lives for one batch, and reads each data key once: a cached key may have lost its row. */
 export class ItemOpener {
   private readonly parts: OpenerParts;
   private readonly context: ObjectContext;
@@ -81,14 +81,14 @@ export class ItemOpener {
 
   /** A billion objects may name the same lost key. */
   private async unlessKeyFailed(system: Fields, open: () => unknown): Promise<void> {
-    const known = this.failedKeys.get(masterKeyOf(system));
+    const known = this.failedKeys.get(dataKeyOf(system));
     if (known !== undefined) throw known;
     try {
       await open();
     } catch (error) {
       const isOfKey = isFailure(error) && (error.kind === 'unreachable' || 'name' in error.facts);
       if (isOfKey && this.failedKeys.size < failedKeysMax)
-        this.failedKeys.set(masterKeyOf(system), error);
+        this.failedKeys.set(dataKeyOf(system), error);
       throw error;
     }
   }

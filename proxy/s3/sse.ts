@@ -78,7 +78,11 @@ export async function writeKeyOf(
   container: Container,
   services: S3Services,
 ): Promise<WriteKey | undefined> {
-  const encryption = requestedEncryption(request.head) ?? defaultEncryptionOf(container);
+  const requested = requestedEncryption(request.head);
+  // A bucket's own key was checked when it was set, perhaps in another region.
+  if (requested?.kind === 'aws:kms' && requested.keyName !== undefined)
+    await services.objects.keys.checkExists(requested.keyName);
+  const encryption = requested ?? defaultEncryptionOf(container);
   if (
     encryption?.kind === 'SSE-C' &&
     documentOf(encryptionDocument, container)?.blocked.includes('SSE-C')

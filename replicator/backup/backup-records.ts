@@ -2,10 +2,11 @@
  * What the cluster stores about its backups. These rows are in no backup, so a restored cloud
  * writes to no target until it is protected again.
  */
-import { hkdfSync } from 'node:crypto';
+
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random, tryParseJson } from '#common';
+import { Failure, type Random, tryParseJson } from '#common';
+import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { Records } from '#objects';
 import { Access, BackupSummary, Findings, Plan, Proof } from './schemas.ts';
 
@@ -109,22 +110,25 @@ export interface BackupRecords {
   scrub(id: string): SealedRecord<Scrub>;
 }
 
-/** They hold keys, so they are encrypted under the cluster's secret. */
-export function backupRecords(records: Records, secret: Buffer, random: Random): BackupRecords {
-  const key = Buffer.from(hkdfSync('sha256', secret, '', 'pileus backup records', 32));
+/** They hold keys, so they are encrypted under the master key. */
+export function backupRecords(
+  records: Records,
+  secret: MasterSecret,
+  random: Random,
+): BackupRecords {
+  const sealer = new Sealer(secret, 'backup records', random);
   const sealed = <S extends TSchema>(name: string, schema: S): SealedRecord<Static<S>> => {
     const ref = { kind: 'backup', owner: 'cloud', name };
     const open = (text: string | undefined) => {
       if (text === undefined) return undefined;
-      const value = tryParseJson(String(decryptGcm(key, Buffer.from(text, 'base64'), name)));
+      const value = tryParseJson(String(sealer.open(Buffer.from(text, 'base64'), name)));
       if (Value.Check(schema, value)) return value;
       const message = `The backup record ${name} cannot be decoded. Check that all nodes run compatible releases`;
       throw new Failure('invalid', 'row-malformed', message);
     };
     const seal = (value: unknown) => {
       if (value === undefined) return undefined;
-      const nonce = random.bytes(gcmNonceBytes);
-      return encryptGcm(key, JSON.stringify(value), { nonce, aad: name }).toString('base64');
+      return sealer.seal(JSON.stringify(value), name).toString('base64');
     };
     return {
       find: async () => open(await records.find(ref)),

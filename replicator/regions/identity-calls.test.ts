@@ -7,7 +7,7 @@ import { remoteCalls } from './link/remote-calls.ts';
 import { RegionStore } from './region-store.ts';
 
 test('a region without the users cannot become the home, and a removal says what is open', async () => {
-  const parts = { clock: new VirtualClock(), random: seededRandom(1), salt: Buffer.alloc(32) };
+  const parts = { clock: new VirtualClock(), random: seededRandom(1), secret: Buffer.alloc(32) };
   const store = await RegionStore.open({ ...parts, tables: new MemoryStore().tables });
   const peers = ['oslo', 'rome'].map((name) => ({ ...store.self, id: name, name }));
   await store.update(({ directory }) => ({

@@ -18,7 +18,7 @@ test.each([
 ])('a region that is refused as removed $outcome', async ({ hasRejoined, peers }) => {
   const clock = new VirtualClock();
   const { tables } = new MemoryStore();
-  const parts = { tables, salt: Buffer.alloc(32), clock, random: seededRandom(1) };
+  const parts = { tables, secret: Buffer.alloc(32), clock, random: seededRandom(1) };
   const store = await RegionStore.open(parts);
   const { self } = store;
   const paris = { ...self, id: 'p', name: 'paris', fingerprint: 'P', addresses: ['paris:1'] };
@@ -48,7 +48,7 @@ test.each([
 test('a listener that has seen the lease expire learns of its renewal', async () => {
   const clock = new VirtualClock();
   const { tables } = new MemoryStore();
-  const parts = { tables, salt: Buffer.alloc(32), clock, random: seededRandom(1) };
+  const parts = { tables, secret: Buffer.alloc(32), clock, random: seededRandom(1) };
   const store = await RegionStore.open(parts);
   const transport: Transport = {
     connect: () => Promise.reject(new Failure('unreachable', 'refused', 'Refused')),
@@ -78,7 +78,7 @@ test.each([
 ])('both halves of a heartbeat check a region of release %s', async (_, theirs, refusal) => {
   const clock = new VirtualClock();
   const { tables } = new MemoryStore();
-  const parts = { tables, salt: Buffer.alloc(32), clock, random: seededRandom(1) };
+  const parts = { tables, secret: Buffer.alloc(32), clock, random: seededRandom(1) };
   const store = await RegionStore.open(parts);
   const paris = { ...store.self, id: 'p', name: 'paris', fingerprint: 'P', addresses: ['p:1'] };
   await store.update(({ directory }) => ({

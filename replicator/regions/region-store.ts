@@ -1,17 +1,10 @@
 /** The region's key, settings and directory, in one shared row (docs/formats/region-link.md). */
-import { hkdfSync, X509Certificate } from 'node:crypto';
+
+import { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Static, Type } from 'typebox';
-import {
-  assert,
-  type Clock,
-  decryptGcm,
-  encryptGcm,
-  Failure,
-  gcmNonceBytes,
-  type Random,
-  randomHex,
-} from '#common';
+import { assert, type Clock, Failure, type Random, randomHex } from '#common';
+import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
 import { type CertificateAndKey, createCa } from '#wire';
@@ -52,7 +45,7 @@ export type RegionRecord = Static<typeof RegionRecord>;
 
 export interface RegionStoreParts {
   readonly tables: Rows;
-  readonly salt: Buffer;
+  readonly secret: MasterSecret;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -77,7 +70,7 @@ export class RegionStore {
     this.parts = parts;
     this.record = record;
     this.readAtMs = parts.clock.monotonicMs();
-    this.own = openKey(parts.salt, record);
+    this.own = openKey(parts, record);
   }
 
   /** Creates the record if there is none. */
@@ -118,7 +111,7 @@ export class RegionStore {
   }
 
   get formerKeys(): CertificateAndKey[] {
-    return (this.record.formerKeys ?? []).map((stored) => openKey(this.parts.salt, stored));
+    return (this.record.formerKeys ?? []).map((stored) => openKey(this.parts, stored));
   }
 
   limitOf(name: string): number | undefined {
@@ -133,7 +126,7 @@ export class RegionStore {
     const found = await this.records.find(recordId);
     this.readAtMs = this.parts.clock.monotonicMs();
     if (found === undefined || found.revision <= this.record.revision) return;
-    if (found.certificate !== this.own.certificate) this.own = openKey(this.parts.salt, found);
+    if (found.certificate !== this.own.certificate) this.own = openKey(this.parts, found);
     this.record = found;
     for (const listener of this.listeners) listener();
   }
@@ -186,23 +179,25 @@ export class RegionStore {
   }
 }
 
-const wrappingKey = (salt: Buffer): Buffer =>
-  Buffer.from(hkdfSync('sha256', salt, '', 'pileus region key', 32));
+const sealerOf = ({ secret, random }: RegionStoreParts) => new Sealer(secret, 'region key', random);
 
-function openKey(salt: Buffer, { certificate, sealedKey }: StoredKey): CertificateAndKey {
-  const key = decryptGcm(wrappingKey(salt), Buffer.from(sealedKey, 'base64'));
+function openKey(
+  parts: RegionStoreParts,
+  { certificate, sealedKey }: StoredKey,
+): CertificateAndKey {
+  const key = sealerOf(parts).open(Buffer.from(sealedKey, 'base64'));
   const message =
     "The region's private key cannot be decrypted with this cluster's secret. Restore the secrets folder from a backup of this cloud";
   if (key === undefined) throw new Failure('corrupt', 'stored-key-unreadable', message);
   return { certificate, key: key.toString() };
 }
 
-async function createKey({ salt, clock, random }: RegionStoreParts, id: string) {
+async function createKey(parts: RegionStoreParts, id: string) {
+  const { clock, random } = parts;
   const { certificate, key } = await createCa({ cluster: `region ${id}`, clock, random });
-  const nonce = random.bytes(gcmNonceBytes);
   return {
     certificate,
-    sealedKey: encryptGcm(wrappingKey(salt), key, { nonce }).toString('base64'),
+    sealedKey: sealerOf(parts).seal(key).toString('base64'),
     fingerprint: new X509Certificate(certificate).fingerprint256,
   };
 }

@@ -21,7 +21,7 @@ export interface CheckerParts {
     readonly devices: ReadonlyMap<number, DeviceService>;
   };
   readonly cluster: Storage;
-  /** Has the secret of the master keys, and opens the segments of large objects. */
+  /** Has the master key, and opens the segments of large objects. */
   readonly objects: ObjectService;
   /** A client that needs no quorum, and reads from the devices that `isLeft` accepts. */
   openRemains(isLeft: (device: number) => boolean): Storage & { close(): Promise<void> };

@@ -39,7 +39,7 @@ async function putManifest(container: Container, name: string, segments: readonl
   return (await store.objects.objects.put({ container, name, body, kind: 'slo', system })).info;
 }
 
-test('objects, versions and parts whose master key is lost are named, though it is still cached', async () => {
+test('objects, versions and parts whose data key is lost are named, though it is still cached', async () => {
   const container = await bucket('box');
   const versioned = await bucket('history', { system: { versioning: 'enabled' } });
   await put(container, 'small', 10, { kind: 'AES256' });
@@ -66,7 +66,7 @@ test('objects, versions and parts whose master key is lost are named, though it 
   ]);
   expect(findings.find(({ key }) => key === 'kms')).toMatchObject({
     lacks: 'key',
-    cause: expect.stringContaining('of the master key gone is missing'),
+    cause: expect.stringContaining('of the data key gone is missing'),
     remedy: expect.stringMatching(/secrets\/salt.*upload it again/),
   });
   expect(store.verifier.status()).toMatchObject({ lost: 5 });

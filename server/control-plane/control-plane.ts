@@ -11,6 +11,7 @@ import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
+import { FolderKeys } from '#membership/keys/folder-keys';
 import { addressOf, type BaseAddress } from '#membership/ports';
 import { about, joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
@@ -53,6 +54,8 @@ export interface ControlPlaneParts {
   readonly folder: DataFolder;
   readonly baseAddress: BaseAddress;
   readonly salt: Buffer;
+  /** See `FolderKeys`. */
+  readonly handoverKey?: Buffer | undefined;
   readonly only: ServiceSet;
   /** True under `pileus up`, which installs packages and maintains `openrc` and `clouds.yaml`. */
   readonly preparesMachine: boolean;
@@ -70,6 +73,7 @@ interface IdentityParts extends ControlPlaneParts {
 }
 
 export interface OpenedIdentity extends IdentityParts {
+  readonly masterKeys: FolderKeys;
   readonly core: ControlCore;
   readonly traffic: ObjectTraffic;
   readonly access: AdminAccess;
@@ -94,8 +98,9 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   const { endpoints, objects, tls } = data;
   const published = publishedEndpoints(endpoints, only);
   const first = parts.preparesMachine ? readFirstStart() : undefined;
-  const { member, salt } = parts;
-  const store = { folder, salt, tables: data.tables };
+  const { member } = parts;
+  const masterKeys = new FolderKeys(parts);
+  const store = { folder, masterKeys, tables: data.tables };
   const hasSoleLog = member === undefined && parts.preparesMachine && settings.state.url === '';
   const soleLog = hasSoleLog ? await openSoleLog(store, context) : undefined;
   const database = member
@@ -162,7 +167,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   });
   if (first?.isEveryStart === true) await access.apply(first.admin);
   else if (first !== undefined) await access.remember(first.admin);
-  return { ...parts, core, traffic, access, revocations, soleLog };
+  return { ...parts, masterKeys, core, traffic, access, revocations, soleLog };
 }
 
 export async function openServices(

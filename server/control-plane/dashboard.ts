@@ -2,6 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { type Address, clientOf, originOf, type ServerTls } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import { absoluteCommandName } from '#common/system/environment';
 import { trustedProxiesOf } from '#core/api/settings';
 import { Bundler } from '#core/dashboard/bundle';
@@ -25,7 +26,7 @@ export interface DashboardOptions {
   readonly only: ServiceSet;
   readonly s3Endpoint: string;
   /** The same on all API nodes, so that each can decrypt the others' cookies. */
-  readonly salt: Buffer;
+  readonly masterKeys: MasterSecret;
   readonly signOnsPath: string;
   readonly api: ApiServer;
   readonly live: LiveUpdates;
@@ -34,7 +35,17 @@ export interface DashboardOptions {
 export function openDashboard(
   { authenticate, identity }: Pick<ControlCore, 'authenticate' | 'identity'>,
   { clock, settings, random, log, net }: ServerContext,
-  { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, api, live }: DashboardOptions,
+  {
+    address,
+    socketPath,
+    tls,
+    only,
+    s3Endpoint,
+    masterKeys,
+    signOnsPath,
+    api,
+    live,
+  }: DashboardOptions,
 ): Promise<DashboardListener> {
   const publicUrl = URL.parse(settings.api.publicDashboardUrl);
   // A browser that connects directly, as through an SSH tunnel, keeps its own origin.
@@ -47,7 +58,7 @@ export function openDashboard(
     return isPublic ? publicUrl.origin : own;
   };
   const sealing = {
-    sealer: sessionCipher(salt, random),
+    sealer: sessionCipher(masterKeys, random),
     clock,
     // API nodes behind one load balancer must agree on the names of cookies.
     port: publicUrl === null ? address.port : Number(publicUrl.port),

@@ -1,13 +1,13 @@
 /**
- * Opens the key manager. It encrypts with the object store's master keys, which are stored outside
+ * Opens the key manager. It encrypts with the object store's data keys, which are stored outside
  * the database.
  */
 import { authenticatorFor } from '#core/identity';
 import {
   createSecrets,
+  type DataKeys,
   type KeyCopies,
   type KeyUsers,
-  type MasterKeys,
   type Secrets,
 } from '#core/secret';
 import type { ServerContext } from '../process/context.ts';
@@ -15,18 +15,18 @@ import type { ControlCore } from './core.ts';
 
 export interface SecretsParts
   extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'identity'> {
-  readonly masterKeys: MasterKeys;
+  readonly dataKeys: DataKeys;
   readonly keyCopies: KeyCopies;
   readonly keyUsers: KeyUsers;
 }
 
 export async function openSecrets(parts: SecretsParts, context: ServerContext): Promise<Secrets> {
-  const { state, operations, quotas, identity, masterKeys, keyCopies } = parts;
+  const { state, operations, quotas, identity, dataKeys, keyCopies } = parts;
   return await createSecrets({
     state,
     operations,
     quotas,
-    masterKeys,
+    dataKeys,
     keyCopies,
     keyUsers: parts.keyUsers,
     settings: context.settings.secret,

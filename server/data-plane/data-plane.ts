@@ -22,13 +22,13 @@ import { processMetrics } from '../workers/worker-threads.ts';
 import { type Backups, openBackups } from './backup/open-backups.ts';
 import { containerCalls } from './calls/container-calls.ts';
 import { importCalls } from './calls/import-calls.ts';
-import { keyCalls } from './calls/key-calls.ts';
 import { RequestCalls } from './calls/request-calls.ts';
 import { restartCalls } from './calls/restart-calls.ts';
 import { roundCalls } from './calls/round-calls.ts';
 import { openTargetCalls } from './calls/target-calls.ts';
 import { type Certificates, openCertificates } from './certificates.ts';
 import { type ClusterPort, openClusterPort } from './cluster-port.ts';
+import { type Keys, openKeys } from './keys/open-keys.ts';
 import { type MigrationControl, openMigration } from './migration.ts';
 import { type Objects, openObjects } from './objects.ts';
 import { openDisks } from './open-disks.ts';
@@ -51,6 +51,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly requestCalls: RequestCalls;
   readonly migration: MigrationControl;
   readonly backups: Backups;
+  readonly keys: Keys;
   /** The sum over all workers. */
   allMetrics(): Promise<Metrics>;
   /** What the control plane may use. */
@@ -71,6 +72,7 @@ export async function openDataPlane(
   const gateway = await openVolumes(objects, context, opened);
   const verifier = await openVerifier(objects, context, opened);
   const plane = { ...objects, gateway, verifier, listenersTls, endpoints };
+  const keys = await openKeys(plane, context, opened);
   const ofStorage = storageCalls(plane, context, opened);
   const disks = openDisks({ ...plane, ofStorage }, context, opened);
   const requestCalls = new RequestCalls(plane.workers.requestLog, () => regions.requestLogs());
@@ -96,6 +98,7 @@ export async function openDataPlane(
     ...migration.calls,
     ...verifyCalls(verifier, gateway),
     ...backups.calls,
+    ...keys.calls,
     ...context.time?.calls(),
     ...trust.calls,
     ...disks.calls,
@@ -111,6 +114,7 @@ export async function openDataPlane(
     requestCalls,
     migration,
     backups,
+    keys,
     recorder: overview.recorder,
   };
   const targets = openTargetCalls(plane, context, opened);
@@ -142,7 +146,6 @@ function storageCalls(
   return {
     ...containerCalls(objects),
     ...importCalls(parts.imports, newBucketFields(settings.s3)),
-    ...keyCalls(objects),
     ...restartCalls(parts.folder, context),
     ...roundCalls(replicator, settings.replicator),
     ...ringCalls(ofRing),
@@ -163,7 +166,7 @@ function forControlPlane(
     objects: objectCalls(objects, {
       authenticator,
       settings: settings.swift,
-      secret: plane.salt,
+      secret: plane.masterKeys,
       changes: plane.iamChanges,
       followsMinio: settings.s3.followsMinio,
       prepareCode: (code) => ensureTable(plane, code),

@@ -15,7 +15,7 @@ import { meterStatus } from './overview/status-metrics.ts';
 
 /** S3 and Swift, at their own ports. */
 export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
-  const { folder, baseAddress, salt, objects, authenticator, traffic, isPaused } = plane;
+  const { folder, baseAddress, masterKeys, objects, authenticator, traffic, isPaused } = plane;
   const { iamChanges, control, migration } = plane;
   const hooks = { isPaused, stored: control.stored, prepare: migration.prepare };
   const { requests } = plane.workers;
@@ -25,7 +25,7 @@ export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<
       folder,
       membership: plane.membership,
       baseAddress,
-      salt,
+      masterKeys,
       tls: plane.listenersTls?.tls,
       served,
     },

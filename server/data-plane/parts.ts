@@ -4,6 +4,7 @@ import type { MachineRecord } from '#membership/disks/machine-record';
 import type { OwnDevices } from '#membership/disks/own-devices';
 import type { ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
+import type { FolderKeys } from '#membership/keys/folder-keys';
 import type { MemberSlot } from '#membership/members/member-slot';
 import type { Membership } from '#membership/membership';
 import type { BaseAddress } from '#membership/ports';
@@ -26,6 +27,7 @@ export interface DataPlaneParts {
   readonly ownDevices?: OwnDevices;
   /** The secret that placement hashes are salted with. */
   readonly salt: Buffer;
+  readonly masterKeys: FolderKeys;
   /** Only of a single machine under `pileus up`. */
   readonly machineRecord?: Pick<MachineRecord, 'report' | 'update'> | undefined;
   /** No other process coordinates reads and writes over these devices. */

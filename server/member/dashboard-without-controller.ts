@@ -76,7 +76,7 @@ async function isCloudAdministrator(
   { context, dataPlane }: Omit<MemberParts, 'local'>,
 ): Promise<boolean> {
   const session = findAnySession(request, {
-    sealer: sessionCipher(dataPlane.salt, context.random),
+    sealer: sessionCipher(dataPlane.masterKeys, context.random),
     clock: context.clock,
     idleMs: context.settings.cloud.dashboardIdleMs,
   });

@@ -213,13 +213,13 @@ export class RunningMember {
       secureContext: () => transport.certificate.secureContext,
       take: (socket) => transport.accept(socket, core.mesh),
     };
-    const { ownDevices, salt: masterKey } = dataPlane;
+    const { ownDevices, masterKeys } = dataPlane;
     assert(ownDevices !== undefined, 'a member has devices');
     this.disks = new MemberDisks({
       ...common,
       ownDevices,
       only,
-      masterKey,
+      masterKeys,
       random: context.random,
     });
     const returning = new ReturningMembers(core);
@@ -336,20 +336,21 @@ export class RunningMember {
     const { leadership, reconciler, shared, joinChecks } = this.role;
     const policies = this.parts.context.settings.proxy.erasurePolicies;
     const { context, dataPlane } = this.parts;
-    const { folder, baseAddress, only, salt, membership } = dataPlane;
-    const { cluster, objects, gateway, recorder, requestCalls } = dataPlane;
+    const { folder, baseAddress, only, masterKeys, membership } = dataPlane;
+    const { cluster, objects, gateway, recorder, requestCalls, keys } = dataPlane;
     return {
       folder,
       baseAddress,
       only,
       context,
-      salt,
+      masterKeys,
       membership,
       cluster,
       objects,
       gateway,
       recorder,
       requestCalls,
+      keys,
       guard: dataPlane.guard,
       leadership,
       shared,

@@ -61,6 +61,7 @@ const described: Partial<Record<CallName, string>> = {
   'tenant-user-policy-set': 'set policy of IAM user',
   'tenant-role-set': 'set role of user',
   'tenant-key-set': 'set key of user',
+  'master-key-propose': 'generate master key',
   'backup-protect': 'schedule backups',
   'backup-passphrase': 'change passphrase of backups',
   'backup-unprotect': 'end scheduled backups',

@@ -1,4 +1,5 @@
 /** Reads a single machine's data disks before it serves them, and keeps their copies current. */
+
 import { ifThere, repeatPoll, type Undo } from '#common';
 import { findFormerPlacement, type PlacementSearch } from '#membership/disks/former-placement';
 import { MachineRecord } from '#membership/disks/machine-record';
@@ -6,11 +7,13 @@ import { decodeRecordCopy, newestCopy, readCurrentCopy } from '#membership/disks
 import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
+import type { FolderKeys } from '#membership/keys/folder-keys';
 import type { Membership } from '#membership/membership';
 import type { ServerContext } from '../process/context.ts';
 
 interface CopiesParts extends Omit<PlacementSearch, 'isKeyKnown'> {
   readonly folder: DataFolder;
+  readonly masterKeys: FolderKeys;
   readonly membership: Membership;
   readonly onStep: (what: string) => void;
 }
@@ -19,13 +22,15 @@ export async function openMachineRecord(
   parts: CopiesParts,
   { random, log }: ServerContext,
 ): Promise<MachineRecord> {
-  const { folder, devices, masterKey } = parts;
+  const { folder, devices, masterKeys } = parts;
   const files = await Promise.all(
     [...devices.keys()].map((id) =>
       readCurrentCopy(folder, folder.path('devices', deviceName(id))),
     ),
   );
-  const copies = files.flatMap((file) => (file ? [decodeRecordCopy(file, masterKey)] : []));
+  const copies = files.flatMap((file) =>
+    file ? [decodeRecordCopy(file, masterKeys.chain())] : [],
+  );
   const marker = ifThere(() => folder.files.readFileSync(fromDisksMarkerPath(folder), 'utf8'));
   // The disks may have been used with another key since this folder, or its backup, last ran.
   if (marker !== undefined || copies.includes(undefined)) {

@@ -21,6 +21,7 @@ import { scrubFiles, startFileScrubber } from '#membership/folder/file-copies';
 import { linkDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
 import { withReserve } from '#membership/folder/space-reserve';
+import { FolderKeys } from '#membership/keys/folder-keys';
 import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
@@ -61,6 +62,8 @@ export interface CloudComponents {
   readonly machine: Machine;
   readonly supervisor: Supervisor;
   readonly crashes?: CrashRecord;
+  /** See `FolderKeys`. */
+  readonly handoverKey?: Buffer;
   readonly onStep: (what: string) => void;
 }
 
@@ -126,6 +129,7 @@ export async function openCloud(
       ensureSecret(folder, 'salt', () => randomHex(random, 24)),
       'hex',
     );
+    const masterKeys = new FolderKeys({ folder, salt, handoverKey: components.handoverKey });
     const { devices: paths = [] } = choice;
     const arranged = await findOwnDisks(folder, { member, paths, log });
     await restoreNewerMap(folder, cluster.clusterId, log);
@@ -174,7 +178,7 @@ export async function openCloud(
     });
     opened.add(() => membership.close());
     followCluster(context, membership);
-    const ofDisks = { folder, map, devices, membership, masterKey: salt, onStep };
+    const ofDisks = { folder, map, devices, membership, salt, masterKeys, onStep };
     const machineRecord = isMember ? undefined : await openMachineRecord(ofDisks, context);
     const openDevice = async (id: number) => {
       const [device] = (await openDevices(folder, [id], { ...context, guard })).values();
@@ -192,6 +196,7 @@ export async function openCloud(
       guard,
       openDevice,
       salt,
+      masterKeys,
       soleCoordinator: !isMember,
       machineRecord,
     };

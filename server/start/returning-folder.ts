@@ -2,9 +2,9 @@
  * Writes the data folder of a member that has lost its own, from its disks and the cluster record.
  * `pileus.json` comes last, so an interrupted attempt starts over.
  */
+
 import { dirname } from 'node:path';
 import { Failure, silentLogger } from '#common';
-import { readOperatorFile } from '#common/documents/operator-file';
 import { decodeMap, saveMap } from '#membership/cluster-map';
 import { type FoundDisk, findDisks } from '#membership/disks/disk-identity';
 import { markMissing } from '#membership/disks/expected-mounts';
@@ -22,6 +22,7 @@ import { deviceName } from '#membership/folder/device-name';
 import { writeDevicesInUse } from '#membership/folder/devices-in-use';
 import { linkDevices, setLink, staleText } from '#membership/folder/link-device';
 import { findMemberId, saveMemberId } from '#membership/folder/member-id';
+import { clearKeysIn, type KeyLine, keysOf, saltOf } from '#membership/keys/key-files';
 import { findMapOfDisks } from '#membership/map-copies';
 import { chooseMember } from '#membership/members/joining/returning-member';
 import { SharedFiles } from '#membership/members/shared-files';
@@ -61,12 +62,12 @@ export async function findBroughtDisks(folder: DataFolder, paths: readonly strin
  */
 export async function writeFolderFromDisks(
   folder: DataFolder,
-  masterKey: Buffer | undefined,
+  masterKey: KeyLine | undefined,
   choice: CloudStartOptions,
 ): Promise<void> {
   const { devices = [], ...address } = choice;
   if (folder.files.existsSync(folder.path('pileus.json')))
-    return masterKey && checkOwnKey(folder, masterKey);
+    return masterKey === undefined ? undefined : checkOwnKey(folder, masterKey);
   const isResumed =
     findMemberId(folder) !== undefined || folder.files.existsSync(fromDisksMarkerPath(folder));
   if (!isResumed && !devices.some((path) => dirname(path) === folder.path('devices')))
@@ -75,7 +76,8 @@ export async function writeFolderFromDisks(
   const used = devices.filter((path) => path !== newDisk?.path);
   const disks = await findBroughtDisks(folder, used);
   const copies = await readRecordCopies(folder, devices);
-  const copy = masterKey && newestCopy(copies.map((bytes) => decodeRecordCopy(bytes, masterKey)));
+  const keys = masterKey === undefined ? [] : keysOf(masterKey);
+  const copy = newestCopy(copies.map((bytes) => decodeRecordCopy(bytes, keys)));
   const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, devices));
   const members = copy === undefined ? [] : activeMembers(copy.state.committed.value);
   if (ring !== undefined && members.length === 0 && (copy !== undefined || isAlone(ring))) {
@@ -115,21 +117,10 @@ export async function refuseUsedDisks(folder: DataFolder, { devices = [] }: Clou
   throw new Failure('conflict', 'folder-not-empty', message);
 }
 
-export function readMasterKey(path: string): Buffer {
-  const text = readOperatorFile(path).trim();
-  if (/^[0-9a-f]{48}$/i.test(text)) return Buffer.from(text, 'hex');
-  const message = `${path} does not hold a master key. Name a file with the output of \`pileus master-key export\``;
-  throw new Failure('invalid', 'bad-master-key', message);
-}
-
-const masterKeyIn = (text: string) => Buffer.from(text.trim(), 'hex');
-
 /** The command may be repeated, as a service unit does. */
-function checkOwnKey(folder: DataFolder, masterKey: Buffer): void {
-  if (
-    masterKeyIn(folder.files.readFileSync(folder.path('secrets', 'salt'), 'utf8')).equals(masterKey)
-  )
-    return;
+function checkOwnKey(folder: DataFolder, masterKey: KeyLine): void {
+  const salt = folder.files.readFileSync(folder.path('secrets', 'salt'), 'utf8');
+  if (salt.trim() === saltOf(masterKey)) return;
   const message = `${folder.root} holds a cloud with another master key. Name a new or empty folder with --data`;
   throw new Failure('conflict', 'another-cloud', message);
 }
@@ -145,7 +136,7 @@ function noCopy(disks: number, copies: number): Failure {
     return new Failure(
       'denied',
       'wrong-key',
-      'The master key does not decrypt the disks. Use the key of their cluster',
+      'The master key does not decrypt the disks. Use the newest key of their cluster',
     );
   const message =
     'The disks have no copy of the cluster record: they were last used by an earlier release. Restore a backup with `pileus backup restore PLACE --take-over`';
@@ -195,11 +186,11 @@ async function newestState(
   folder: DataFolder,
   given: ReturningFolder,
 ): Promise<RecordCopy['state']> {
-  const salt = Buffer.from(given.state.committed.value.files['secrets/salt'] ?? '', 'base64');
+  const keys = clearKeysIn(given.state.committed.value.files);
   const copies = await readRecordCopies(
     folder,
     given.disks.map(({ path }) => path),
   );
-  const decoded = copies.map((bytes) => decodeRecordCopy(bytes, masterKeyIn(salt.toString())));
+  const decoded = copies.map((bytes) => decodeRecordCopy(bytes, keys));
   return (newestCopy([given, ...decoded]) ?? given).state;
 }

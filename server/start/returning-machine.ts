@@ -3,6 +3,7 @@
  * copy of its record, the keys and settings return. Without one, the start creates a new
  * administrator. `pileus.json` comes last, so an interrupted attempt starts over.
  */
+
 import { dirname } from 'node:path';
 import { Failure } from '#common';
 import { ownDevices, saveMap } from '#membership/cluster-map';
@@ -19,6 +20,7 @@ import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { writeDevicesInUse } from '#membership/folder/devices-in-use';
 import { setLink, staleText } from '#membership/folder/link-device';
+import { type KeyLine, saltOf } from '#membership/keys/key-files';
 import { findMapOfDisks, type MapOfDisks } from '#membership/map-copies';
 import { portBaseDefault } from '#membership/ports';
 import { type CloudStartOptions, makeFolder } from './start-check.ts';
@@ -26,7 +28,7 @@ import { type CloudStartOptions, makeFolder } from './start-check.ts';
 export interface ReturningMachine extends MapOfDisks {
   readonly disks: readonly FoundDisk[];
   readonly newDisk: Pick<FoundDisk, 'id' | 'path'> | undefined;
-  readonly masterKey: Buffer | undefined;
+  readonly masterKey: KeyLine | undefined;
   readonly copy: RecordCopy | undefined;
 }
 
@@ -81,7 +83,7 @@ export async function writeReturningMachine(
     if (!isOutdated && !isChosen) write(folder.path(name), Buffer.from(content, 'base64'));
   }
   if (masterKey !== undefined) {
-    write(folder.path('secrets', 'salt'), `${masterKey.toString('hex')}\n`);
+    write(folder.path('secrets', 'salt'), `${saltOf(masterKey)}\n`);
     noteKeyExported(folder);
   }
   await writeDevicesInUse(folder, marks);

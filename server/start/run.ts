@@ -21,6 +21,7 @@ import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import type { ClusterPort } from '#membership/cluster-port';
 import { closeDevices } from '#membership/disks/close-devices';
 import { claimWhenFree, dataFolder, releaseDataFolder } from '#membership/folder/data-folder';
+import { FolderKeys } from '#membership/keys/folder-keys';
 import { Membership } from '#membership/membership';
 import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
 import { stayConnected } from '#membership/nodes/controller-connection';
@@ -265,6 +266,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
         membership,
         guard: await openGuard({ folder, expectsWitnesses: false }, context, opened),
         salt,
+        masterKeys: new FolderKeys({ folder, salt }),
         soleCoordinator: false,
         controlPlane,
         controlPlaneName: name,

@@ -46,6 +46,7 @@ export async function startPlanes(
   opened: Undo,
 ): Promise<RunningPlanes> {
   const { folder, baseAddress, only, salt, supervisor } = parts;
+  const { handoverKey } = parts.masterKeys;
   refuseOriginalSystems(folder);
   const { process: controlProcess } = controlPlane;
   const isRestart = (supervisor?.restarts ?? 0) > 0;
@@ -84,7 +85,15 @@ export async function startPlanes(
   const preparesMachine = supervisor !== undefined;
   const input = {
     data: plane.data,
-    parts: { baseAddress, only, salt, pid, preparesMachine, apiSocket: socketsOf(folder).api },
+    parts: {
+      baseAddress,
+      only,
+      salt,
+      handoverKey,
+      pid,
+      preparesMachine,
+      apiSocket: socketsOf(folder).api,
+    },
     context: { clusterId: context.clusterId, name: controlPlaneName, settings: context.settings },
   };
   controlProcess.allowOpening(() => members.current?.controlInput(input) ?? input);

@@ -1,7 +1,7 @@
 /** The main function of `pileus up` under its supervisor. The caller holds the data folder. */
 
 import * as fs from 'node:fs';
-import { dieWithParent, findMemoryLimit, messageOf, systemClock } from '#common';
+import { dieWithParent, findMemoryLimit, messageOf, systemClock, systemRandom } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
 import { machineTime } from '#common/system/machine-time';
 import type { CloudInfo } from '#core/control/calls/call-results';
@@ -16,6 +16,7 @@ import { systemMachine } from '../workers/system-machine.ts';
 import { openCloud } from './open-cloud.ts';
 import type { CloudStartOptions } from './start-check.ts';
 import { notifySystemdReady, reportStartStep, showWelcome } from './start-steps.ts';
+import { waitForVault } from './wait-for-vault.ts';
 
 /** The process exits if the orderly close takes longer than this. */
 const closeMsMax = 30_000;
@@ -46,11 +47,21 @@ export async function runCloud(
   const crashes = recordCrashes(folder, supervisor);
   try {
     const isStopped = stopped.promise.then(() => true);
-    if (await Promise.race([waitForPeers(folder, choice), isStopped])) {
+    const handoverKey = systemRandom.bytes(32);
+    const prepared = waitForPeers(folder, choice).then(() =>
+      waitForVault(folder, handoverKey, systemRandom),
+    );
+    if (await Promise.race([prepared, isStopped])) {
       releaseDataFolder(folder, supervisor.pid);
       process.exit(0);
     }
-    const components = { machine: systemMachine(), onStep: reportStartStep, supervisor, crashes };
+    const components = {
+      machine: systemMachine(),
+      onStep: reportStartStep,
+      supervisor,
+      crashes,
+      handoverKey,
+    };
     const startedWith = storedSettings(folder);
     const cloud = await openCloud(folder, choice, components).catch((error: unknown) => {
       if (!isFirst || !fallBack(folder, messageOf(error))) throw error;

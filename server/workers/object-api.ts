@@ -9,6 +9,7 @@ import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-sec
 import { expiryHoldFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
+import type { FolderKeys } from '#membership/keys/folder-keys';
 import { admitsOnly, compressingRelease, storedTargetsRelease } from '#membership/map-release';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
@@ -62,12 +63,13 @@ export function openCluster(
 }
 
 interface ObjectsParts extends ApiParts {
+  readonly masterKeys: FolderKeys;
   readonly cluster: Cluster;
   readonly soleCoordinator: boolean;
 }
 
 export function createObjects(
-  { folder, membership, salt, workers, cluster, soleCoordinator }: ObjectsParts,
+  { folder, membership, masterKeys, workers, cluster, soleCoordinator }: ObjectsParts,
   { clock, settings, random, log }: ServerContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
@@ -87,7 +89,7 @@ export function createObjects(
       ]);
       const backups = {
         objects,
-        secret: salt,
+        secret: masterKeys,
         openStore: targetOpener({ clock, random }, outgoing),
       };
       const path = secretFilePath(folder, settings, 'import-sources.yaml');
@@ -104,7 +106,7 @@ export function createObjects(
       };
     },
     settings: settings.proxy,
-    secret: salt,
+    secret: masterKeys,
     holdsExpiry: () => folder.files.existsSync(folder.path(expiryHoldFile)),
     lossEpoch: () => membership.map.lossEpoch,
     allReadCompressed: () => admitsOnly(membership.map, compressingRelease),
@@ -122,7 +124,8 @@ export function createObjects(
   return objects;
 }
 
-export interface ObjectListenerParts extends ApiParts {
+export interface ObjectListenerParts extends Omit<ApiParts, 'salt'> {
+  readonly masterKeys: FolderKeys;
   readonly baseAddress: BaseAddress;
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
@@ -139,7 +142,7 @@ export interface ObjectListenerParts extends ApiParts {
 }
 
 export async function listenForObjects(
-  { folder, membership, baseAddress, salt, tls, served, workers }: ObjectListenerParts,
+  { folder, membership, baseAddress, masterKeys, tls, served, workers }: ObjectListenerParts,
   { clock, settings, random, log, metrics, net }: ServerContext,
   opened: Undo,
 ): Promise<ObjectApi> {
@@ -170,7 +173,7 @@ export async function listenForObjects(
     s3: settings.s3,
     swift: settings.swift,
     version,
-    secret: salt,
+    secret: masterKeys,
     sessionKey: followSecret(folder, sessionKeyFile, clock),
   });
   opened.add(() => s3.close());

@@ -6,6 +6,7 @@ import { SlowCalls } from '#common/work/slow-calls';
 import { trustedProxiesOf } from '#core/api/settings';
 import { decodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { FolderKeys } from '#membership/keys/folder-keys';
 import { Membership } from '#membership/membership';
 import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
@@ -46,7 +47,7 @@ export async function openObjectWorker(
   // Workers call each other's services and clients, so all close one layer before the next.
   const [apiPort, listeners, services, clients] = [new Undo(), new Undo(), new Undo(), new Undo()];
   const membership = await openMembership(parts, context, clients);
-  const api = { folder, salt, membership, workers };
+  const api = { folder, salt, masterKeys: new FolderKeys(parts), membership, workers };
   const slowCalls = new SlowCalls(workers.counters.slowCalls);
   const cluster = openCluster({ ...api, slowCalls }, context, clients);
   membership.followedBy([cluster]);

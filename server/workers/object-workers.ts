@@ -3,10 +3,12 @@
  *
  * Every running worker has a cluster client and an object service, since it may own slices.
  */
+
 import { type KeyAndCertificate, Undo } from '#common';
 import type { SlowCalls } from '#common/work/slow-calls';
 import { type ClusterMap, encodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
+import type { FolderKeys } from '#membership/keys/folder-keys';
 import type { IdentityLease } from '#membership/members/member-slot';
 import type { Membership, RingFollower } from '#membership/membership';
 import { movedAddressOf } from '#membership/ports';
@@ -29,6 +31,7 @@ export interface ObjectWorkersParts {
   readonly slowCalls: SlowCalls;
   readonly membership: Membership;
   readonly salt: Buffer;
+  readonly masterKeys: FolderKeys;
   readonly soleCoordinator: boolean;
   /** For connections to other nodes; renewed in place. */
   readonly nodeTls: TlsIdentity;
@@ -72,6 +75,7 @@ export class ObjectWorkers implements RingFollower {
   /** Runs before the main thread's own object service exists. */
   async open(opened: Undo): Promise<void> {
     const { membership, salt, soleCoordinator } = this.parts;
+    const { handoverKey } = this.parts.masterKeys;
     const { workers } = this.context;
     opened.add(() => this.requestLog.close());
     if (workers === undefined) return;
@@ -81,7 +85,7 @@ export class ObjectWorkers implements RingFollower {
       join: (worker) => {
         const { member, addresses } = membership;
         const map = encodeMap(this.followed ?? membership.map);
-        return worker.openObjects({ map, member, addresses, salt, soleCoordinator });
+        return worker.openObjects({ map, member, addresses, salt, handoverKey, soleCoordinator });
       },
       mayLeave: (worker) => worker.prepareToEnd(),
       leave: async (worker) => {

@@ -18,6 +18,7 @@ export interface ObjectsStart {
   readonly member: string | undefined;
   readonly addresses: readonly NodeAddress[];
   readonly salt: Buffer;
+  readonly handoverKey: Buffer | undefined;
   readonly soleCoordinator: boolean;
 }
 

@@ -129,6 +129,8 @@ test('every page is run', () => {
   const elsewhere = ['recipes/lost-site', 'recipes/kubernetes-volume', ...Object.keys(serverPages)];
   // test/external/brokers/delivery.test.ts runs this one.
   elsewhere.push('recipes/events');
+  // test/external/keys.test.ts runs these.
+  elsewhere.push('recipes/replace-keys', 'recipes/vault');
   expect([...Object.keys(pages), ...elsewhere].sort()).toEqual(all.sort());
 });
 

@@ -125,6 +125,9 @@ database-plan:
 positions:
   test: membership/witness/rollback-guard.test.ts
   1: membership/witness/golden/positions-1
+master-key:
+  test: membership/keys/folder-keys.test.ts
+  1: membership/keys/golden/master-key-2-d39a8cd04b140298
 former-hashes:
   test: quorum/former-hashes.test.ts
   1: quorum/golden/former-hashes-1.bin

@@ -105,7 +105,7 @@ async function openRegion(folder: string) {
     ...shared,
     ...withoutControlPlane,
     tables: cluster.tables,
-    salt,
+    secret: salt,
     transport: tlsTransport({ ...shared, net: systemNet }),
     member: address,
     listenAddress: { path },

@@ -11,6 +11,7 @@ export const folderLayers: Readonly<Record<string, readonly (readonly string[])[
     ['status'],
     ['ring', 'tls', 'clock'],
     ['.'],
+    ['keys'],
     ['folder'],
     ['advice'],
   ],

@@ -42,7 +42,7 @@ export async function startBalancers({ state, networks }: TestNetwork): Promise<
       settings: defaultsOf(operationSettings),
       owner: 'test',
     }),
-    masterKeys: memoryKeys(),
+    dataKeys: memoryKeys(),
     keyCopies: memoryCopies(),
     settings: defaultsOf(secretSettings),
     authenticate: (token) =>

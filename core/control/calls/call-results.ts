@@ -107,6 +107,18 @@ export interface KeyVersion {
   readonly name: string;
   readonly version: number;
   readonly created: string;
+  /** Since 0.8. */
+  readonly state?: 'current' | 'former' | 'retiring' | 'retired';
+}
+
+export interface MasterKeyState {
+  /** A digest, which reveals nothing. */
+  readonly id: string;
+  /** 1 until the first replacement. */
+  readonly generation: number;
+  readonly vault: { readonly address: string; readonly key: string } | undefined;
+  /** Why a former key still opens something. */
+  readonly pending: string | undefined;
 }
 
 /** Includes the counts that `container show` prints. */

@@ -131,6 +131,11 @@ const backup = text(512);
 const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
 const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
 
+/** Null for none, and absent for that of the present key. */
+const vault = optional(
+  Type.Union([Type.Object({ address: text(2048), key: text(256), tokenFile: path }), Type.Null()]),
+);
+
 export const callTable = {
   ...membershipCallTable,
   ...failoverCallTable,
@@ -198,6 +203,13 @@ export const callTable = {
   'migration-finish': takes({ acceptsCounts: flag }).returns<MigrationStatus>(),
   'migration-cancel': takes({}).returns<MigrationStatus>(),
   'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+  'key-create': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+  'key-retire': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+  'master-key-show': takes({}).returns<answers.MasterKeyState>(),
+  'master-key-export': takes({}).returns<{ readonly key: string }>(),
+  'master-key-propose': takes({ vault }).returns<{ readonly key: string }>(),
+  // The audit log would record an argument with the name `key`.
+  'master-key-replace': takes({ exported: text(65_536), vault }).returns<object>(),
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 
   'host-add': takes(machine).returns<HostAdded>(),

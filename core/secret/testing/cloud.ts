@@ -1,4 +1,4 @@
-/** The key manager on a scratch database, with master keys in memory. */
+/** The key manager on a scratch database, with data keys in memory. */
 
 import { type BackgroundWork, defaultsOf, systemRandom } from '#common';
 import type { AnyTransaction } from '#core/state';
@@ -6,7 +6,7 @@ import { type Call, startServiceCloud, testUserOf } from '../../api/testing/serv
 import type { EngineName } from '../../state/testing/engines.ts';
 import type { SecretCaller } from '../caller.ts';
 import type { KeyUsers } from '../core.ts';
-import type { MasterKeys } from '../encryption.ts';
+import type { DataKeys } from '../encryption.ts';
 import type { KeysForVolumes } from '../for-volumes.ts';
 import type { KeyCopies, KeyCopy } from '../key-copies.ts';
 import { secretMigrations } from '../migrations/index.ts';
@@ -45,7 +45,7 @@ export async function startSecretCloud(
     start: async (parts) => {
       const { service, forVolumes, copying } = await createSecrets({
         ...parts,
-        masterKeys: memoryKeys(),
+        dataKeys: memoryKeys(),
         keyCopies,
         keyUsers,
         settings: defaultsOf(secretSettings),
@@ -78,7 +78,7 @@ export function memoryCopies(copies = new Map<string, KeyCopy>()): KeyCopies {
   };
 }
 
-export function memoryKeys(): MasterKeys {
+export function memoryKeys(): DataKeys {
   const keys = new Map<string, Buffer>();
   return {
     makeKey: async () => {

@@ -1,4 +1,5 @@
 /** Compares this member's disks with the cluster record, and keeps a copy of that on each. */
+
 import { Failure, KeyedLocks, type Random, repeatPoll, type Undo } from '#common';
 import { isHung } from '#common/system/unless-hung';
 import { findDisk } from '../../disks/disk-identity.ts';
@@ -10,6 +11,7 @@ import type { DataFolder } from '../../folder/data-folder.ts';
 import { deviceName } from '../../folder/device-name.ts';
 import { readDevicesInUse } from '../../folder/devices-in-use.ts';
 import { linkedDevices, setLink, staleText } from '../../folder/link-device.ts';
+import type { FolderKeys } from '../../keys/folder-keys.ts';
 import { findOwner, isCurrentDisk } from '../../record/cluster-record.ts';
 import type { MemberCore } from '../member-core.ts';
 import { measureDevices } from '../member-storage.ts';
@@ -19,7 +21,7 @@ export interface MemberDisksParts {
   readonly folder: DataFolder;
   readonly ownDevices: OwnDevices;
   readonly only: ServiceSet;
-  readonly masterKey: Buffer;
+  readonly masterKeys: FolderKeys;
   readonly random: Random;
 }
 

@@ -1,5 +1,7 @@
 /** The answers of `pileus bucket access` and of the dashboard, as plain data. */
+
 import { type Clock, Failure, isFailure, type Random } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { Container, ObjectService } from '#objects';
 import type { BucketPath } from '../../admin/bucket-admin.ts';
 import type { Authenticator, Identity } from '../../authenticator.ts';
@@ -34,7 +36,7 @@ export interface AccessParts {
   readonly authenticator: Authenticator;
   readonly settings: SwiftSettings;
   /** The cluster secret, which encrypts the keys of IAM. */
-  readonly secret: Buffer;
+  readonly secret: MasterSecret;
   readonly clock: Clock;
   readonly random: Random;
 }

@@ -105,6 +105,6 @@ export const encryptionDocument: BucketDocument<EncryptionRule> = {
             )),
     ),
   check: async ({ keyId }, { services }) => {
-    if (keyId !== undefined) await services.objects.keys.makeKey(keyId);
+    if (keyId !== undefined) await services.objects.keys.checkExists(keyId);
   },
 };

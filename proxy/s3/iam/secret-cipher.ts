@@ -1,23 +1,20 @@
-/** AES-256-GCM for session tokens and secret keys, with one derived key per purpose. */
-import { hkdfSync } from 'node:crypto';
-import { decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
+/** Seals the text of session tokens and secret keys. */
+import type { Random } from '#common';
+import { type MasterSecret, Sealer, type SealPurpose } from '#common/crypto/master-keys';
 
 export class SecretCipher {
-  private readonly key: Buffer;
-  private readonly random: Random;
+  private readonly sealer: Sealer;
 
-  constructor(secret: Buffer, purpose: string, random: Random) {
-    this.key = Buffer.from(hkdfSync('sha256', secret, '', `pileus ${purpose}`, 32));
-    this.random = random;
+  constructor(secret: MasterSecret, purpose: SealPurpose, random: Random) {
+    this.sealer = new Sealer(secret, purpose, random);
   }
 
   encrypt(text: string): string {
-    const nonce = this.random.bytes(gcmNonceBytes);
-    return encryptGcm(this.key, text, { nonce }).toString('base64');
+    return this.sealer.seal(text).toString('base64');
   }
 
   /** Undefined if the text was not encrypted with this key. */
   decrypt(encrypted: string): string | undefined {
-    return decryptGcm(this.key, Buffer.from(encrypted, 'base64'))?.toString();
+    return this.sealer.open(Buffer.from(encrypted, 'base64'))?.toString();
   }
 }

@@ -2,6 +2,7 @@
  * STS session tokens (docs/formats/shared-iam.md). A cloud that shares IAM signs them, so that the
  * other regions can verify them but issue none in its name. Any other cloud encrypts them.
  */
+
 import {
   createHmac,
   createPrivateKey,
@@ -14,6 +15,7 @@ import {
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Random } from '#common';
+import { chainOf, type MasterSecret } from '#common/crypto/master-keys';
 import { SecretCipher } from './secret-cipher.ts';
 import { Grounds } from './sharing-records.ts';
 
@@ -72,13 +74,15 @@ const SignedSession = Type.Object(session);
 export type Session = Static<typeof SignedSession> & Partial<Static<typeof EncryptedSession>>;
 
 export interface TokenKeys {
-  readonly secret: Buffer;
+  /** Only its present key counts, so a replacement ends all sessions. */
+  readonly secret: MasterSecret;
   /** Added to `secret` for session tokens. A new value ends all sessions. */
   readonly sessionKey?: (() => string | undefined) | undefined;
   readonly random: Random;
 }
 
 interface DerivedKeys {
+  readonly secret: Buffer;
   readonly sessionKey: string;
   readonly cipher: SecretCipher;
   readonly privateKey: KeyObject;
@@ -149,16 +153,18 @@ export class SessionTokens {
   }
 
   private get keys(): DerivedKeys {
-    const { secret, random } = this.options;
+    const { random } = this.options;
+    const [secret] = chainOf(this.options.secret);
     const sessionKey = this.options.sessionKey?.() ?? '';
-    if (this.derived?.sessionKey === sessionKey) return this.derived;
+    if (this.derived?.sessionKey === sessionKey && this.derived.secret === secret)
+      return this.derived;
     const both = Buffer.concat([secret, Buffer.from(sessionKey)]);
     const seed = Buffer.from(hkdfSync('sha256', both, '', 'pileus session signatures', 32));
     const key = Buffer.concat([pkcs8Prefix, seed]);
     const privateKey = createPrivateKey({ key, format: 'der', type: 'pkcs8' });
     const { x: publicKey = '' } = privateKey.export({ format: 'jwk' });
     const cipher = new SecretCipher(both, 'session tokens', random);
-    this.derived = { sessionKey, cipher, privateKey, publicKey };
+    this.derived = { secret, sessionKey, cipher, privateKey, publicKey };
     return this.derived;
   }
 }

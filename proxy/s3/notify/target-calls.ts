@@ -1,6 +1,7 @@
 /** What the control plane does with targets: the operator's commands, and the audit log. */
 
 import { assert, createMetrics, inParallel, type Undo } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import { auditAccount } from './queue-entry.ts';
 import { QueueWorker, type QueueWorkerOptions } from './queue-worker.ts';
 import type { TargetChange } from './targets/definition.ts';
@@ -15,7 +16,7 @@ type Parts = TargetParts & Pick<QueueWorkerOptions, 'objects' | 'settings'>;
 const refreshMs = 60_000;
 const writesInFlightMax = 16;
 
-export function targetCalls(parts: Parts & { readonly secret: Buffer }, opened: Undo) {
+export function targetCalls(parts: Parts & { readonly secret: MasterSecret }, opened: Undo) {
   const { targets, targetAdmin: admin } = openTargets({ ...parts, refreshMs });
   assert(admin !== undefined, 'the cluster secret opens the stored targets');
   // The S3 listener's main thread reports these queues, and adopts them after a crash.

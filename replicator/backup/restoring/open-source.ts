@@ -1,5 +1,7 @@
 /** Adds backups to the sources that imports can read. */
+
 import { LRUCache } from 'lru-cache';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import { onceSuccessful } from '#common/work/once-successful';
 import { type ImportHost, sourceFailure } from '#objects';
 import { backupRecords } from '../backup-records.ts';
@@ -16,7 +18,7 @@ const recordedMax = 10_000;
 const openMsMax = 60_000;
 
 export function withBackupSources(
-  parts: Pick<CloudParts, 'objects' | 'openStore'> & { readonly secret: Buffer },
+  parts: Pick<CloudParts, 'objects' | 'openStore'> & { readonly secret: MasterSecret },
   openOther: ImportHost['open'],
 ): ImportHost['open'] {
   const { clock, random, log } = parts.objects.internals.context;

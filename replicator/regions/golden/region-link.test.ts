@@ -14,7 +14,7 @@ const golden = JSON.parse(fs.readFileSync(new URL('region-link-1.json', import.m
 test('a region record of version 1 opens, and admits one region with its token', async () => {
   const { tables } = new MemoryStore();
   await new ControlRecords(tables, 'region', RegionRecord).put('self', golden.record);
-  const parts = { tables, salt: Buffer.alloc(32, 1), clock: systemClock, random: systemRandom };
+  const parts = { tables, secret: Buffer.alloc(32, 1), clock: systemClock, random: systemRandom };
   const { own, record } = await RegionStore.open(parts);
   const certificate = new X509Certificate(own.certificate);
   expect(certificate.checkPrivateKey(createPrivateKey(own.key))).toBe(true);

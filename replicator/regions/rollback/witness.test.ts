@@ -9,7 +9,7 @@ const peer = { id: 'p', name: 'paris' };
 
 async function startMember(world: TestReplicas) {
   const { tables } = world.cluster();
-  const parts = { tables, salt: Buffer.alloc(32), clock: world.clock, random: world.random };
+  const parts = { tables, secret: Buffer.alloc(32), clock: world.clock, random: world.random };
   const store = await world.run(RegionStore.open(parts));
   const testimony = testimonyOf(emptyRecord, pairKey(peer.id, store.self.id));
   return { tables, store, testimony, witness: new Witness({ ...parts, store, log: silentLogger }) };

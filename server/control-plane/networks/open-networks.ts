@@ -10,7 +10,7 @@ import type { Undo } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { EnrolledHosts } from '#compute-hooks';
 import { authenticatorFor, type Identity } from '#core/identity';
-import { type MasterKeys, PayloadCipher } from '#core/secret';
+import { type DataKeys, PayloadCipher } from '#core/secret';
 import { ipOf } from '#hosts/members/member-addresses';
 import type { MemberHosts } from '#hosts/members/member-hosts';
 import { clusterTag, hostNames, localHostTag, tunnelAddress, uplinkOf } from '#hosts/registry';
@@ -30,7 +30,7 @@ export interface NetworkParts extends Pick<ControlCore, 'state' | 'quotas' | 'ev
   readonly folder: DataFolder;
   readonly identity: Identity;
   readonly baseAddress: BaseAddress;
-  readonly masterKeys: MasterKeys;
+  readonly dataKeys: DataKeys;
 }
 
 export async function openNetworks(
@@ -50,7 +50,7 @@ export async function openNetworks(
         ? meshOverhead(await ipOf(memberHosts.controller.self.host, context.clock))
         : 0,
     outgoing: outgoingGateOf(parts.folder),
-    cipher: new PayloadCipher(parts.masterKeys, context.random),
+    cipher: new PayloadCipher(parts.dataKeys, context.random),
     authenticate: authenticatorFor(parts.identity, 'network'),
     clock: context.clock,
     random: context.random,

@@ -8,7 +8,7 @@ import { openDashboard } from '../dashboard.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
-  const { core, data, folder, baseAddress, salt, context } = parts;
+  const { core, data, folder, baseAddress, masterKeys, context } = parts;
   const { events, authenticate } = core;
   const log = context.log.child({ room: 'dashboard' });
   const live = new LiveUpdates({ events, authenticate, clock: context.clock, log });
@@ -26,7 +26,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
           {
             address: movedAddressOf(first, 'dashboard', context.settings.api),
             socketPath: parts.member && socketsOf(folder).dashboard,
-            salt,
+            masterKeys,
             only: parts.only,
             s3Endpoint: data.endpoints.s3,
             ...(data.tls === undefined ? {} : { tls: data.tls.tls }),

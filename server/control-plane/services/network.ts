@@ -15,7 +15,7 @@ export const open: OpenService<'network'> = async (parts) => {
   const { members, memberHosts } = parts.services.get('host-registry');
   await beginUsage(core.state, 'floating-ip', context.clock.latestUs(), currentFloatingUsage);
   const networks = await openNetworks(
-    { ...core, folder, baseAddress, members, memberHosts, masterKeys: parts.data.objects.keys },
+    { ...core, folder, baseAddress, members, memberHosts, dataKeys: parts.data.objects.keys },
     context,
     opened,
   );

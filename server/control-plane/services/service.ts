@@ -6,6 +6,7 @@ import type { Metering, Monitor } from '#cloud/metering';
 import type { ExternalTrafficMeter, Networks } from '#cloud/network';
 import type { Orchestration } from '#cloud/orchestration';
 import type { SuspectDocumentSource, Undo } from '#common';
+import type { MasterKeys } from '#common/crypto/master-keys';
 import type { Compute, EnrolledHosts, ServerDisks } from '#compute-hooks';
 import type { MountableService, RawHandler, UpgradeHandler } from '#core/api';
 import type { ApiServer, RevocationLog } from '#core/identity';
@@ -60,6 +61,7 @@ export interface OtherServices {
 }
 
 export interface ServiceParts extends ControlPlaneParts {
+  readonly masterKeys: MasterKeys;
   readonly core: ControlCore;
   readonly data: DataPlane;
   readonly objectApi: ObjectApi;

@@ -15,10 +15,10 @@ export interface CarriedKey {
   readonly isFile: boolean;
 }
 
-export type KeyParts = Pick<OpenedDataPlane, 'gateway' | 'cluster' | 'salt'>;
+export type KeyParts = Pick<OpenedDataPlane, 'gateway' | 'cluster' | 'masterKeys'>;
 
-export function carriedKeys({ gateway, cluster, salt }: KeyParts, random: Random) {
-  const store = { tables: cluster.tables, secret: salt, random };
+export function carriedKeys({ gateway, cluster, masterKeys }: KeyParts, random: Random) {
+  const store = { tables: cluster.tables, secret: masterKeys, random };
   const files = new StoredKeys('operator-key', store);
   const secrets = new StoredKeys('volume-key', store);
   return {

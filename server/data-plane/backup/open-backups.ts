@@ -33,7 +33,7 @@ export async function openBackups(
 ): Promise<Backups> {
   const { clock, log } = context;
   const { folder } = plane;
-  const records = backupRecords(plane.objects.records, plane.salt, context.random);
+  const records = backupRecords(plane.objects.records, plane.masterKeys, context.random);
   const outgoing = outgoingGateOf(folder);
   const closing = new AbortController();
   opened.add(() => closing.abort());

@@ -1,5 +1,7 @@
 /** The targets of events, for the control plane. */
+
 import type { Undo } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { admitsOnly, storedTargetsRelease } from '#membership/map-release';
 import type { ObjectService } from '#objects';
@@ -8,11 +10,12 @@ import type { ServerContext } from '../../process/context.ts';
 import type { ApiParts } from '../../workers/object-api.ts';
 
 interface Parts extends Omit<ApiParts, 'workers'> {
+  readonly masterKeys: MasterSecret;
   readonly objects: ObjectService;
 }
 
 export function openTargetCalls(
-  { folder, membership, salt: secret, objects }: Parts,
+  { folder, membership, masterKeys: secret, objects }: Parts,
   { settings, clock, random, log }: ServerContext,
   opened: Undo,
 ): TargetCalls {

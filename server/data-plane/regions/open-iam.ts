@@ -26,7 +26,7 @@ export function openIam(
     records: parts.objects.records,
     authenticator: parts.authenticator,
     projectIds: parts.projectIds,
-    secret: parts.salt,
+    secret: parts.masterKeys,
     sessionKey: followSecret(parts.folder, sessionKeyFile, clock),
     identityHome: () => identityHome() ?? '',
     isOpen: () =>

@@ -49,7 +49,7 @@ export interface OpenedRegions {
 }
 
 export async function openRegions(parts: RegionParts, opened: Undo): Promise<OpenedRegions> {
-  const { cluster, salt, context, control, folder, baseAddress, endpoints } = parts;
+  const { cluster, masterKeys, context, control, folder, baseAddress, endpoints } = parts;
   const { clock, random, log, metrics } = context;
   const address = advertisedAddress(parts);
   let buckets: AsyncBuckets | undefined;
@@ -59,7 +59,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   const link = await openLinkEndpoint({
     release: ownRelease,
     tables: cluster.tables,
-    salt,
+    secret: masterKeys,
     clock,
     random,
     log,

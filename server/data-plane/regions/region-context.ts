@@ -1,5 +1,6 @@
 /** The components that a user of the link between regions receives. */
 
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ObjectService } from '#objects';
@@ -11,7 +12,7 @@ import type { ServerContext } from '../../process/context.ts';
 export interface RegionContext {
   readonly regions: Regions;
   readonly folder: DataFolder;
-  readonly salt: Buffer;
+  readonly masterKeys: MasterSecret;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
   readonly endpoints: Endpoints;

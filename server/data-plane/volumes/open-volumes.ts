@@ -24,7 +24,7 @@ export async function openVolumes(
   opened: Undo,
 ): Promise<Gateway> {
   const { folder, membership, control, cluster, workers, replicator } = parts;
-  const store = { tables: cluster.tables, secret: parts.salt, random: context.random };
+  const store = { tables: cluster.tables, secret: parts.masterKeys, random: context.random };
   const gatewayParts = {
     folder,
     cluster,

@@ -11,10 +11,10 @@ export type IsRestoring = () => Promise<boolean>;
 
 /** Only the restored machine has the file. Members that have joined it read the record. */
 export function restoringCheck(
-  { folder, objects, salt }: DataPlaneParts & Objects,
+  { folder, objects, masterKeys }: DataPlaneParts & Objects,
   random: Random,
 ): IsRestoring {
-  const { restore } = backupRecords(objects.records, salt, random);
+  const { restore } = backupRecords(objects.records, masterKeys, random);
   return async () =>
     folder.files.existsSync(folder.path(restoringFile)) ||
     ((await restore.find())?.volumesLeft ?? 0) > 0;

@@ -155,7 +155,7 @@ export function secretVerbs(of: GetClients): void {
     await nbd(clone.id, written);
 
     const [before] = await admin.json('secret list');
-    await cloud.pileus(['master-key', 'rotate', 'secrets']);
+    await cloud.pileus(['data-key', 'rotate', 'secrets']);
     await api.ok('POST', `/volumes/${id}/action`, { 'pileus:rotate-key': {} });
     await admin.until('volume show data', settled);
     const [after, ...more] = await admin.json('secret list');

@@ -66,6 +66,7 @@ async function main(source: string, given: readonly string[]): Promise<void> {
   const folder = scratchFolder('s3-tests');
   const cloud = await TestCloud.start('s3-tests');
   try {
+    for (const key of ['testkey-1', 'testkey-2']) await cloud.pileus(['data-key', 'create', key]);
     const config = join(folder, 's3tests.conf');
     fs.writeFileSync(config, await configuration(cloud));
     const marks = skippedMarks.map((mark) => `not ${mark}`).join(' and ');

@@ -64,9 +64,7 @@ export async function reinstall(scene: Scene, hosts: readonly Host[], status: Cl
   }
   if (isAll) {
     const choice = { devices: first.devices, host: first.address, portBase };
-    await first.command((folder) =>
-      writeFolderFromDisks(folder, Buffer.from(masterKey.trim(), 'hex'), choice),
-    );
+    await first.command((folder) => writeFolderFromDisks(folder, masterKey.trim(), choice));
     first.up();
   }
   for (const host of hosts.slice(Number(isAll))) {

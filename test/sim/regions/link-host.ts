@@ -12,7 +12,7 @@ export interface LinkHostParts {
   readonly region: string;
   readonly index: number;
   readonly tables: Rows;
-  readonly salt: Buffer;
+  readonly secret: Buffer;
   readonly clock: HostClock;
   readonly random: Random;
   readonly log: Logger;

@@ -109,7 +109,7 @@ export class Region {
   /** Generating a key takes real time, so this must finish before virtual time starts. */
   async createRecord(): Promise<void> {
     const { time: clock, random } = this.around;
-    await RegionStore.open({ tables: this.disks.link.tables, salt: this.salt, clock, random });
+    await RegionStore.open({ tables: this.disks.link.tables, secret: this.salt, clock, random });
   }
 
   openLink(index: number, clock: HostClock, roles: LinkHostParts['roles'] = []) {
@@ -117,7 +117,17 @@ export class Region {
     const { tables } = this.disks.link;
     const { random, network } = around;
     const log = around.logOf(region);
-    return openLinkHost({ region, index, tables, salt, clock, random, log, network, roles });
+    return openLinkHost({
+      region,
+      index,
+      tables,
+      secret: salt,
+      clock,
+      random,
+      log,
+      network,
+      roles,
+    });
   }
 
   async start(): Promise<void> {

@@ -13,7 +13,7 @@ import {
 } from '../../../server/control-plane/calls/bucket-calls.ts';
 import { containerCalls } from '../../../server/data-plane/calls/container-calls.ts';
 import { importCalls } from '../../../server/data-plane/calls/import-calls.ts';
-import { keyCalls } from '../../../server/data-plane/calls/key-calls.ts';
+import { DataKeyRetirement } from '../../../server/data-plane/keys/data-key-retirement.ts';
 import { type ObjectStore, objectCalls } from '../../../server/interfaces/storage-calls.ts';
 import type { Cloud, CloudVolumes, Request, Response } from '../fixture/cloud.ts';
 import { contentsOf } from '../fixture/contents.ts';
@@ -119,7 +119,9 @@ export class MemoryCloud implements Cloud {
         ),
         ...containerCalls(objects),
         ...importCalls({ load: () => this.imports(), close: async () => undefined }, {}),
-        ...keyCalls(objects),
+        ...new DataKeyRetirement({ objects, verifier: { async *partitionKeys() {} } }).calls(
+          () => undefined,
+        ),
         ...backupsOf(this).calls,
       };
     });

@@ -68,7 +68,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
   const shared = { ...machine.parts, clock, state, operations, quotas, authenticate: unused };
   const { forVolumes: keys } = await createSecrets({
     ...shared,
-    masterKeys: store.keys,
+    dataKeys: store.keys,
     keyCopies: new StoredKeys('volume-key', { ...machine.parts, tables: stores.tables }),
     settings: defaultsOf(secretSettings),
   });

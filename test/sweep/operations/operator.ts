@@ -187,6 +187,10 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
     changes: [],
     act: (cloud) => cloud.operator('key-rotate', { key: 'default' }),
   },
+  'key-create': { exempt: 'It adds the row that the first encrypted PutObject adds.' },
+  'key-retire': { exempt: 'retire-versions.test.ts stops its job at every page.' },
+  'master-key-propose': { exempt: 'It stores nothing.' },
+  'master-key-replace': { exempt: 'It adds one file to the data folder, and changes no object.' },
   'image-create': {
     on: ['image'],
     changes: ['image new'],
@@ -213,6 +217,7 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
       'bucket-public-show',
       'bucket-restore-plan bucket-restore-show access-list access-show refusal-show',
       'quota-list quota-show container-show import-list import-show migration-status key-show',
+      'master-key-show master-key-export',
       'policy-list policy-show conflict-list image-list',
       'volume-list volume-show volume-snapshots volume-attachments',
       'volume-backup-list volume-backup-verify',

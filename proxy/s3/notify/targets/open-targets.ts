@@ -1,5 +1,6 @@
 /** Puts together what a worker needs of the targets. It reads nothing yet. */
 
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { S3Settings } from '../../settings.ts';
 import { type LiveParts, LiveTargets } from './live-targets.ts';
 import { TargetAdmin, type TargetAdminParts } from './target-admin.ts';
@@ -10,7 +11,7 @@ export interface TargetParts
     Omit<TargetAdminParts, 'store'>,
     Pick<LiveParts, 'log' | 'refreshMs'> {
   /** The cluster secret. Without it, only the setting has targets. */
-  readonly secret?: Buffer | undefined;
+  readonly secret?: MasterSecret | undefined;
   readonly settings: Pick<S3Settings, 'notificationTargets'>;
 }
 

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, tryParseJson } from '#common';
+import type { MasterSecret } from '#common/crypto/master-keys';
 import type { ObjectService } from '#objects';
 import { SecretCipher } from '../../iam/secret-cipher.ts';
 import { listAll } from '../../list-records.ts';
@@ -25,8 +26,7 @@ export interface KnownTarget extends StoredTarget {
 
 export interface StoreParts {
   readonly objects: Pick<ObjectService, 'records' | 'invalidations'>;
-  /** The cluster secret. */
-  readonly secret: Buffer;
+  readonly secret: MasterSecret;
   readonly random: Random;
   /** This machine's `s3.notificationTargets`. */
   readonly setting: readonly TargetSetting[];

@@ -72,7 +72,7 @@ export function explainMinioUrl(error: unknown, url: string): unknown {
       message: 'The admin API needs a Signature Version 4 in the Authorization header.',
     });
   if (/^\/minio\/kms\/v\d+\//.test(url))
-    return notImplemented('KMS API (mc admin kms)', 'Use `pileus master-key` instead');
+    return notImplemented('KMS API (mc admin kms)', 'Use `pileus data-key` instead');
   if (/^\/minio\/(v2\/metrics|metrics\/v3|prometheus\/metrics)/.test(url))
     return notImplemented('metrics API', 'Scrape /metrics on the admin port instead');
   return error;

@@ -1,4 +1,4 @@
-/** Stores the bytes from another region, under this region's storage policy and master keys. */
+/** Stores the bytes from another region, under this region's storage policy and data keys. */
 import { Buffer } from 'node:buffer';
 import {
   type Container,

@@ -30,7 +30,7 @@ interface WriteCalls {
   receive(sinceUs: number, untilUs: number): Promise<boolean>;
 }
 
-const salt = Buffer.alloc(32, 1);
+const secret = Buffer.alloc(32, 1);
 const port = 8096;
 
 export class SimRegion {
@@ -64,7 +64,7 @@ export class SimRegion {
   async createRecord(): Promise<void> {
     const { clock, random } = this.world.scene;
     const { tables, skew } = this;
-    await RegionStore.open({ tables, salt, clock: new HostClock(clock, skew), random });
+    await RegionStore.open({ tables, secret, clock: new HostClock(clock, skew), random });
   }
 
   async storedRecord(): Promise<RegionRecord> {
@@ -125,7 +125,7 @@ export class RegionMember implements NetworkHost {
       this.link = await openLinkEndpoint({
         release: ownRelease,
         tables: this.tables(),
-        salt,
+        secret,
         clock,
         random: scene.random,
         log: this.log(),
