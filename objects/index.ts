@@ -72,6 +72,7 @@ export * from './uploads/stale-uploads.ts';
 export * from './uploads/upload-service.ts';
 export * from './verify/bucket-contents.ts';
 export * from './verify/item-opener.ts';
+export * from './verify/version-copy.ts';
 export * from './versions/exclusions.ts';
 export { forgottenRollbackEndUs, versionTimeUs } from './versions/history.ts';
 export { replicaField, replicaOfField } from './versions/put-replica.ts';

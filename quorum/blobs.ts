@@ -16,7 +16,7 @@ export interface BlobOptions {
   /** For callers that need the ID in advance, as for volume segments. Random by default. */
   readonly id?: string;
   readonly fence?: Fence;
-  /** Selects erasure coding, which excludes `id` and `fence`. */
+  /** Selects erasure coding. It excludes `fence`, and `id` unless `put` restores a coded blob. */
   readonly code?: Code | undefined;
   /** For replicas; `ssd` by default. The other class is used if this one is full. */
   readonly disks?: DiskClass | undefined;

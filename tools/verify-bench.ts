@@ -156,6 +156,7 @@ const verifier = await Verifier.open({
   readVolumes: (store) => new VolumeContents(store),
   hasher,
   names: { project: async (id) => id, images: async () => new Map() },
+  openSources: async () => [],
   holdBucket: 'volumes',
   clock: systemClock,
   settings: defaultsOf(replicatorSettings),

@@ -1,6 +1,6 @@
 /** Renders the findings of verification, for `pileus verify` and `pileus status`. */
 import { renderBytes } from '#common/amounts';
-import type { Finding, VerificationStatus } from '#replicator/verify/index';
+import type { Finding, Repair, VerificationStatus } from '#replicator/verify/index';
 import { runnable } from '../hints.ts';
 import { renderSpan } from './disks/job-text.ts';
 import { printableLine } from './printable.ts';
@@ -11,6 +11,8 @@ export function renderFinding({
   state,
   what,
   cause,
+  obstacle,
+  noCopyIn,
   ranges,
   bytes = 0,
   remedy,
@@ -23,9 +25,14 @@ export function renderFinding({
     `${state}: ${printableLine(what)}`,
     ...(ranges ? [`  ${renderBytes(bytes)}: bytes ${spans}${runnable(more)}`] : []),
     ...(cause ? [`  Cause: ${printableLine(cause)}`] : []),
+    ...(obstacle ? [`  Not repaired yet: ${runnable(printableLine(obstacle))}`] : []),
+    ...(noCopyIn ? [`  Lost for good: no intact copy is in ${noCopyIn.join(' or ')}`] : []),
     `  Remedy: ${runnable(remedy)}`,
   ];
 }
+
+export const renderRepair = ({ what, from }: Repair): string =>
+  `repaired: ${printableLine(what)}, from ${from}`;
 
 export function renderVerification(status: VerificationStatus, nowMs: number): string {
   const { state, completedAt, lost, unavailable } = status;

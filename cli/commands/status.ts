@@ -21,7 +21,7 @@ import { protectionText } from './backup/backup-text.ts';
 import { renderShards } from './buckets/shards.ts';
 import { needsAttention, renderDeviceCounts, renderDisks } from './disks/disk-text.ts';
 import { renderJobs, renderSpan } from './disks/job-text.ts';
-import { renderFinding, renderVerification } from './finding-text.ts';
+import { renderFinding, renderRepair, renderVerification } from './finding-text.ts';
 import { dataOption, folderOf, jsonOption, type OutputOptions, print } from './options.ts';
 import { printableLine } from './printable.ts';
 import { renderRegionSummary } from './regions/region-text.ts';
@@ -91,6 +91,7 @@ export function renderStatus(status: CloudStatus, options: StatusOptions = {}): 
       ...(isVerbose ? renderHosts(status) : []),
       ...renderRegionSummary(status.joinedRegions),
     ],
+    (verification?.repairs ?? []).map((one) => `${renderRepair(one)}, at ${one.repairedAt}`),
     (verification?.findings ?? []).flatMap(renderFinding),
     isVerbose || survival.length === 0 ? renderMachines(status) : [],
     renderDevices(status, { shownMax, isVerbose }),

@@ -2,13 +2,13 @@
 import type { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
-import type { Counts, Finding, VerifyPage, VerifyRequest } from '#replicator/verify/index';
+import type { Counts, Finding, Repair, VerifyPage, VerifyRequest } from '#replicator/verify/index';
 import { call } from '#server/operator/client';
 import { exitCodes } from '../exit-codes.ts';
 import { runnable } from '../hints.ts';
 import { progressLine, step } from '../progress.ts';
 import { accountOf } from './buckets/naming.ts';
-import { renderFinding } from './finding-text.ts';
+import { renderFinding, renderRepair } from './finding-text.ts';
 import { cloudCommand, folderOf, type OutputOptions, print } from './options.ts';
 import { isOutputOpen } from './output-state.ts';
 
@@ -18,8 +18,10 @@ interface Options extends OutputOptions {
   readonly project?: string;
 }
 
-const about = `check that stored data has all its replicas and fragments, and name what is damaged
+const about = `check that stored data has all its replicas and fragments, repair what is lost from other copies, and name the rest
 Exits 9 if data is lost, 8 if some is unavailable, and 1 if some only lacks redundancy.`;
+
+const repairsListedMax = 10_000;
 
 export function verifyCommand(): Command {
   return cloudCommand('verify', about)
@@ -59,8 +61,9 @@ async function verify(request: VerifyRequest, options: Options): Promise<Counts>
         asked = { ...request, name: page };
         continue;
       }
-      if (page.findings.length > 0 || page.next === undefined) line.end();
-      output.add(page.findings);
+      const { findings, repairs = [] } = page;
+      if (findings.length + repairs.length > 0 || page.next === undefined) line.end();
+      output.add(findings, repairs);
       if (page.next === undefined) output.end(page.counts);
       if (page.next === undefined || !isOutputOpen()) return page.counts;
       objects = page.counts.objects;
@@ -89,13 +92,14 @@ async function idOfVolume(
 }
 
 interface Output {
-  add(findings: VerifyPage['findings']): void;
+  add(findings: VerifyPage['findings'], repairs: readonly Repair[]): void;
   end(counts: Counts): void;
 }
 
 function textOutput(): Output {
   return {
-    add: (findings) => {
+    add: (findings, repairs) => {
+      for (const repair of repairs) print(renderRepair(repair));
       for (const finding of findings) print(renderFinding(finding).join('\n'));
     },
     end: (counts) => {
@@ -110,15 +114,23 @@ function textOutput(): Output {
 
 /** One document, with a line for each finding. */
 function jsonOutput(): Output {
+  const repaired: Repair[] = [];
   let separator = '{\n  "findings": [';
   const add = (finding: Finding) => {
     print(`${separator}\n    ${JSON.stringify(finding)}`, '');
     separator = ',';
   };
   return {
-    add: (findings) => findings.forEach(add),
+    add: (findings, repairs) => {
+      findings.forEach(add);
+      repaired.push(...repairs.slice(0, repairsListedMax - repaired.length));
+    },
     end: (counts) => {
-      const totals = JSON.stringify(counts, null, 2).slice(1);
+      const totals = JSON.stringify(
+        { ...(repaired.length > 0 && { repairs: repaired }), ...counts },
+        null,
+        2,
+      ).slice(1);
       print(`${separator === ',' ? '\n  ' : separator}],${totals}`);
     },
   };
@@ -128,7 +140,9 @@ function renderCounts(counts: Counts): string {
   const { buckets, objects, volumes, snapshots, lost, unavailable, degraded } = counts;
   const some = (count: number, noun: string) => `${count} ${noun}${count === 1 ? '' : 's'}`;
   const checked = `${some(objects, 'object')} in ${some(buckets, 'bucket')}, ${some(volumes, 'volume')} and ${some(snapshots, 'snapshot')}`;
-  if (lost + unavailable + degraded === 0) return `Verified ${checked}: no damage.`;
+  const repaired = counts.repaired ? `${counts.repaired} repaired, ` : '';
+  if (lost + unavailable + degraded === 0)
+    return `Verified ${checked}: ${repaired}no damage${repaired && ' left'}.`;
   const ofLost = lost === 0 && unavailable > 0 ? 'none known to be' : lost;
-  return `Verified ${checked}: ${ofLost} lost, ${unavailable} unavailable, ${degraded} degraded.`;
+  return `Verified ${checked}: ${repaired}${ofLost} lost, ${unavailable} unavailable, ${degraded} degraded.`;
 }

@@ -28,15 +28,19 @@ export async function putCompressed(
   options: BlobOptions,
 ): Promise<BodyBlob> {
   if (!isWorthCompressing(chunks)) return await blobs.put(chunks, options);
-  const packer = new FramePacker();
-  packer.add(chunks);
-  packer.end();
-  const packed = packer.drain();
-  if (packed.length > packer.length * shareMax) return await blobs.put(chunks, options);
+  const [packed, length] = [packFrames(chunks), lengthOf(chunks)];
+  if (packed.length > length * shareMax) return await blobs.put(chunks, options);
   const { onReleased, ...others } = options;
   onReleased?.('free');
   const { id } = await blobs.put([packed], others);
-  return { id, length: packer.length, storedLength: packed.length };
+  return { id, length, storedLength: packed.length };
+}
+
+export function packFrames(chunks: readonly Buffer[]): Buffer {
+  const packer = new FramePacker();
+  packer.add(chunks);
+  packer.end();
+  return packer.drain();
 }
 
 /** `options.lengthHint` is that of the original bytes. */

@@ -174,6 +174,9 @@ export class ObjectEncryption {
 export const dataKeyOf = (system: Fields): string =>
   [system[encryptionField], system[keyNameField], system[wrappedKeyField]?.split('.')[0]].join();
 
+/** They are random, so they tell one encrypted write from another. */
+export const ivsOf = (system: Fields): string => [system[ivField], system[partIvsField]].join();
+
 /** Verifies a customer's key without storing it. */
 function proofOf(key: Buffer, iv: string): string {
   return createHmac('sha256', key).update(`pileus customer key ${iv}`).digest('base64');

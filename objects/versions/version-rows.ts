@@ -6,7 +6,7 @@ import { noFields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
 import { impliedOrder } from '../regions/stamps/stamp.ts';
 import { decodeForReading } from '../rows/decoded-rows.ts';
-import { type ObjectRow, soleInOf } from '../rows/object-row.ts';
+import { type ObjectRow, sameBlobs, soleInOf } from '../rows/object-row.ts';
 import { objectValue } from '../rows/object-value.ts';
 import { orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
 
@@ -60,7 +60,7 @@ export function applyPendingChange(
 export function asReplacement(before: Entry, next: Entry): RowValue {
   const { parts: _, ...info } = next.info;
   const isSame =
-    next.blobs[0]?.id === before.blobs[0]?.id && soleInOf(next.blobs) === soleInOf(before.blobs);
+    sameBlobs(next.blobs, before.blobs) && soleInOf(next.blobs) === soleInOf(before.blobs);
   return noncurrentValue({ ...next, info, blobs: isSame ? [] : next.blobs });
 }
 

@@ -68,8 +68,10 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     this.repair = repair;
   }
 
-  async put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {
-    const key = this.newKey(options);
+  async put(chunks: readonly Buffer[], given: BlobOptions = {}): Promise<BlobRef> {
+    const { id, ...options } = given;
+    const isRestored = id !== undefined && codeOfId(id) !== undefined;
+    const key = isRestored ? this.keyOf(id) : this.newKey(given);
     const length = bytesOf(chunks);
     checkBlobBytes(length);
     await this.learnSpace(key);
@@ -95,7 +97,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     } finally {
       if (isStored !== false) shared.onReleased('free');
       // Nobody learns the ID. What cannot be deleted now is left to garbage collection.
-      if (isStored !== true) void this.deleteFragments(key);
+      if (isStored !== true && !isRestored) void this.deleteFragments(key);
     }
     return isStored ? { id: key.id, length } : this.fallBack().put(chunks, shared);
   }

@@ -1,17 +1,9 @@
 /** Runs the comparisons of all kinds: here, or in another region on behalf of a command. */
-import {
-  type Clock,
-  Failure,
-  isFailure,
-  messageOf,
-  type Random,
-  randomHex,
-  type Timer,
-  unlessLate,
-} from '#common';
+import { type Clock, Failure, isFailure, messageOf, type Random, randomHex } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import type { RegionArguments } from './call-table.ts';
 import type { JoinedRegions } from './joined-regions.ts';
+import { PolledJobs } from './polled-jobs.ts';
 import type { ComparisonRequest } from './region-interfaces.ts';
 import type { RegionsVerified, VerifiedRegion, VerifiedResource } from './region-status.ts';
 import type { RegionStore } from './region-store.ts';
@@ -50,17 +42,7 @@ interface VerificationCalls {
   ): Promise<{ progress?: Progress | undefined; resources?: VerifiedResource[] | undefined }>;
 }
 
-interface Job {
-  readonly ended: Promise<VerifiedResource[]>;
-  readonly stopping: AbortController;
-  progress?: Progress;
-  expiry?: Timer;
-}
-
 const service = 'verification';
-const pollMs = 2_000;
-const abandonedMs = 60_000;
-const jobsMax = 32;
 
 /** Gives the peer whatever it lacks. A kind that fails as a whole is reported with the name `*`. */
 export async function compareWith(
@@ -98,10 +80,12 @@ export async function compareWith(
 
 export class Verification {
   private readonly parts: VerificationParts;
-  private readonly jobs = new Map<string, Job>();
+  private readonly jobs: PolledJobs<VerifiedResource[]>;
+  private readonly progress = new Map<string, Progress>();
 
   constructor(parts: VerificationParts) {
     this.parts = parts;
+    this.jobs = new PolledJobs(parts.clock);
     parts.regions.offer<VerificationCalls>(service, () => ({
       poll: (job, request) => this.poll(job, request),
     }));
@@ -170,40 +154,14 @@ export class Verification {
   }
 
   private async poll(id: string, request: Request): ReturnType<VerificationCalls['poll']> {
-    const { clock } = this.parts;
-    const job = this.jobs.get(id) ?? this.start(id, request);
-    const end = () => {
-      job.expiry?.cancel();
-      job.stopping.abort();
-      this.jobs.delete(id);
-    };
-    job.expiry?.cancel();
-    job.expiry = clock.after(abandonedMs, end);
-    try {
-      const resources = await unlessLate(clock, pollMs, job.ended);
-      if (resources !== undefined) end();
-      return { progress: job.progress, resources };
-    } catch (error) {
-      end();
-      throw error;
-    }
-  }
-
-  private start(id: string, request: Request): Job {
-    if (this.jobs.size >= jobsMax) {
-      const message = `Region ${this.parts.store.self.name} is running ${jobsMax} verifications. Retry when one has ended`;
-      throw new Failure('busy', 'region-unverified', message);
-    }
-    const stopping = new AbortController();
-    const ended = compareWith(this.parts, request, {
-      signal: AbortSignal.any([this.parts.signal, stopping.signal]),
-      report: (progress) => {
-        job.progress = progress;
-      },
+    const resources = await this.jobs.poll(id, (stopping) => {
+      stopping.addEventListener('abort', () => this.progress.delete(id));
+      return compareWith(this.parts, request, {
+        signal: AbortSignal.any([this.parts.signal, stopping]),
+        report: (progress) => stopping.aborted || this.progress.set(id, progress),
+      });
     });
-    const job: Job = { ended, stopping };
-    this.jobs.set(id, job);
-    return job;
+    return { progress: this.progress.get(id), resources };
   }
 }
 

@@ -7,7 +7,7 @@ import type { DeviceService, PartitionName } from '#wire';
 import type { ReplicatorSettings } from '../settings.ts';
 import { type Names, serviceProject } from './describe.ts';
 import { DeviceView, type VerifiedRing } from './device-view.ts';
-import { type Counts, type Damage, noCounts, type Subject } from './findings.ts';
+import { type Counts, countDamage, type Damage, noCounts, type Subject } from './findings.ts';
 import { Judge, type Storage, type VolumeReader } from './judge.ts';
 import { allPartitionKeys, type KeyFilter } from './partition-keys.ts';
 import type { Depth } from './probe.ts';
@@ -95,9 +95,7 @@ export class Checker {
           counts[name] += step.counts[name] ?? 0;
         if (step.counts.unopened) counts.unopened = (counts.unopened ?? 0) + step.counts.unopened;
         for (const one of found) {
-          counts[one.state] += 1;
-          if (one.state === 'lost' && one.lacks === 'segment')
-            counts.withoutSegment = (counts.withoutSegment ?? 0) + 1;
+          countDamage(counts, one, 1);
           damage.push(one);
         }
         options.onStep?.(step);
@@ -112,14 +110,17 @@ export class Checker {
 
   /** Judges earlier findings again. Those that are no longer damaged give undefined. */
   again(subjects: readonly Subject[], signal?: AbortSignal): Promise<(Damage | undefined)[]> {
-    const options = { scope: {}, depth: 'files', namesDegraded: false, signal } as const;
-    return this.withJudge(options, async (judge) => {
+    return this.withPresentJudge(signal, async (judge) => {
       const now: (Damage | undefined)[] = subjects.map(() => undefined);
       await inParallel([...subjects.entries()], 4, async ([at, subject]) => {
         now[at] = await judge.again(subject);
       });
       return now;
     });
+  }
+
+  withPresentJudge<T>(signal: AbortSignal | undefined, run: (judge: Judge) => Promise<T>) {
+    return this.withJudge({ scope: {}, depth: 'files', namesDegraded: false, signal }, run);
   }
 
   async *partitionKeys(isWanted: KeyFilter): AsyncGenerator<PartitionName, void> {

@@ -32,6 +32,20 @@ const firstSteps: Record<Lack['lacks'], string> = {
   segment: 'upload the segment again with the same content. Otherwise give up the large object:',
 };
 
+/** A forecast asks no other place. */
+export const afterRepair = (finding: Finding): Finding =>
+  finding.state === 'lost'
+    ? {
+        ...finding,
+        remedy: `once the devices are given up, repair fetches it from another region, a replication target or the off-site backup. Only if \`pileus verify\` then finds no copy: ${finding.remedy}`,
+      }
+    : finding;
+
+function keepFor(copiesIn: readonly string[]): string {
+  const places = copiesIn.length > 0 ? copiesIn.join(' or ') : 'another place';
+  return `keep it, because ${places} may have an intact copy, and a deletion can reach that too. Repair tries again by itself, and at each \`pileus verify\``;
+}
+
 export async function describe(all: readonly Damage[], names: Names): Promise<Finding[]> {
   const projects = new Map<string | undefined, string | undefined>();
   for (const id of new Set(all.map(({ subject }) => projectIdOf(subject))))
@@ -44,7 +58,8 @@ export async function describe(all: readonly Damage[], names: Names): Promise<Fi
     const named = project === serviceProject ? asImage(own, images) : own;
     const isShown = projectId !== undefined && named.kind !== 'image';
     const what = isShown ? `${named.what} of project ${project ?? projectId}` : named.what;
-    const ofLoss = damage.lacks ? `${firstSteps[damage.lacks]} ${named.remedy}` : named.remedy;
+    const last = damage.lacks ? `${firstSteps[damage.lacks]} ${named.remedy}` : named.remedy;
+    const ofLoss = damage.copiesIn ? keepFor(damage.copiesIn) : last;
     const remedy = damage.state === 'lost' ? ofLoss : remedies[damage.state];
     return { ...damage, ...named, what, remedy, projectId, project };
   });

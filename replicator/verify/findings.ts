@@ -32,7 +32,17 @@ export type Subject =
   | { readonly of: 'project'; readonly project: string; readonly what: 'buckets' | 'volumes' }
   | { readonly of: 'cluster' };
 
-export interface Damage {
+/** What the repair has learned about the other copies of something that is still lost. */
+export interface Search {
+  /** Set while a copy may exist: the places that are known to have one, or did not answer. */
+  readonly copiesIn?: readonly string[];
+  /** Why the repair from them has failed. */
+  readonly obstacle?: string;
+  /** The places that were asked, if none has an intact copy. */
+  readonly noCopyIn?: readonly string[];
+}
+
+export interface Damage extends Search {
   readonly subject: Subject;
   readonly state: DamageState;
   /** Set if its own data is there, and it cannot be read without this. */
@@ -44,7 +54,7 @@ export interface Damage {
   readonly bytes?: number;
 }
 
-export interface Finding {
+export interface Finding extends Search {
   readonly state: DamageState;
   /** `bucket`, `project` and `cluster` stand for contents that could not be listed. */
   readonly kind:
@@ -75,6 +85,14 @@ export interface Finding {
   readonly bytes?: number;
 }
 
+/** Something that was lost, and has been restored. */
+export interface Repair extends Omit<Finding, 'state' | 'remedy'> {
+  /** The place, such as `region oslo`. */
+  readonly from: string;
+  /** In ISO 8601. */
+  readonly repairedAt: string;
+}
+
 export interface Counts extends Record<DamageState, number> {
   buckets: number;
   /** With versions, and the parts of unfinished uploads. */
@@ -83,6 +101,8 @@ export interface Counts extends Record<DamageState, number> {
   unopened?: number;
   /** Those of `lost` that are large objects and lack a segment. Absent if there are none. */
   withoutSegment?: number;
+  /** What was lost, and has been restored from another copy. Absent if there is none. */
+  repaired?: number;
   volumes: number;
   snapshots: number;
 }
@@ -97,6 +117,13 @@ export const noCounts = (): Counts => ({
   degraded: 0,
 });
 
+export function countDamage(counts: Counts, { state, lacks }: Damage, change: 1 | -1): void {
+  counts[state] += change;
+  if (state !== 'lost' || lacks !== 'segment') return;
+  counts.withoutSegment = (counts.withoutSegment ?? 0) + change;
+  if (counts.withoutSegment === 0) delete counts.withoutSegment;
+}
+
 export interface VerificationStatus {
   /** `due`: something may have caused damage since the last check began. */
   readonly state: 'current' | 'due' | 'running' | 'off';
@@ -110,6 +137,8 @@ export interface VerificationStatus {
   readonly isLossUnchecked: boolean;
   /** The first of what is lost. */
   readonly findings: readonly Finding[];
+  /** The latest of the past week, the newest last. Absent if there are none. */
+  readonly repairs?: readonly Repair[];
 }
 
 export const rangesMax = 1000;

@@ -28,6 +28,7 @@ import {
 } from './findings.ts';
 import { type ProbeParts, probeBlob, probeRow } from './probe.ts';
 import { sortedItemsMax } from './read-queue.ts';
+import { restoreRow } from './repair/restore-row.ts';
 
 export interface Storage {
   readonly tables: Tables;
@@ -137,6 +138,14 @@ export class Judge {
     return subject.of === 'volume'
       ? (await this.volume(subject.volume, [subject.point]))[0]
       : undefined;
+  }
+
+  /** False if no replica of the item's row is corrupt. */
+  async restoreRow(bucket: StoredBucket, item: StoredItem, body: Buffer): Promise<boolean> {
+    const { version } = item.row;
+    for (const ref of await this.buckets.locate(bucket, item))
+      if (await restoreRow(this.parts, ref, { version, body })) return true;
+    return false;
   }
 
   private item(bucket: StoredBucket, name: ItemName): Promise<Damage | undefined> {

@@ -2,7 +2,7 @@
 import { crc32c } from '#common';
 import type { CursorStore } from '../devices/cursor.ts';
 import type { CheckProgress } from './checker.ts';
-import type { Counts, Finding, Subject } from './findings.ts';
+import type { Counts, Finding, Repair, Subject } from './findings.ts';
 
 export interface Entry {
   readonly subject: Subject;
@@ -31,6 +31,8 @@ export interface Ledger {
   lost: Entry[];
   /** What is lost beyond the limit of that list. */
   unlisted: number;
+  /** The latest, the newest last. */
+  repairs?: Repair[];
 }
 
 const name = 'verification';

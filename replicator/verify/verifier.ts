@@ -1,18 +1,22 @@
 /**
  * Verifies what users have stored: in the background when there is a reason, and for the operator.
- * It keeps what is lost, and judges that again until it has been repaired, replaced or deleted.
+ * It repairs what is lost from other copies. The rest it keeps, and tries and judges again until it
+ * has been repaired, replaced or deleted.
  */
 
 import { type BackgroundWork, Failure, Gate, type RoundProgress, type StepOutcome } from '#common';
+import type { ContainerName } from '#objects';
 import type { CursorStore } from '../devices/cursor.ts';
 import type { ReplicatorSettings } from '../settings.ts';
-import { atStart, type Batch, Checker, type CheckerParts } from './checker.ts';
-import { describe } from './describe.ts';
+import { atStart, type Batch, Checker, type CheckerParts, type CheckOptions } from './checker.ts';
+import { afterRepair, describe } from './describe.ts';
 import {
   type Counts,
+  countDamage,
   type Damage,
   type Finding,
   keyOf,
+  type Repair,
   type Subject,
   type VerificationStatus,
 } from './findings.ts';
@@ -27,9 +31,10 @@ import {
 } from './ledger.ts';
 import { Pace } from './pace.ts';
 import type { KeyFilter } from './partition-keys.ts';
+import { Repairer, type RepairParts } from './repair/repairer.ts';
 import type { Scope } from './walk.ts';
 
-export interface VerifierParts extends CheckerParts {
+export interface VerifierParts extends CheckerParts, RepairParts {
   readonly cursors: CursorStore;
   readonly settings: CheckerParts['settings'] &
     Pick<ReplicatorSettings, 'enabled' | 'irreparableMax'>;
@@ -54,12 +59,15 @@ export interface VerifyRequest extends Scope {
 
 export interface VerifyPage {
   readonly findings: readonly Finding[];
+  /** Absent from a member of release 0.7. */
+  readonly repairs?: readonly Repair[];
   /** Since the first page. */
   readonly counts: Counts;
   readonly next: Run | undefined;
 }
 
 const shownMax = 20;
+const repairShownMs = 7 * 86_400_000;
 const shownRangesMax = 8;
 const promptMs = 10_000;
 const saveEveryMs = 30_000;
@@ -68,6 +76,7 @@ export class Verifier implements BackgroundWork {
   readonly name = 'verification';
   private readonly parts: VerifierParts;
   private readonly checker: Checker;
+  private readonly repairer: Repairer;
   private readonly pace: Pace;
   private readonly saves = new Gate({ name: 'verification', inFlightMax: 1, waitingMax: 1000 });
   private ledger: Ledger = emptyLedger();
@@ -86,6 +95,7 @@ export class Verifier implements BackgroundWork {
   private constructor(parts: VerifierParts) {
     this.parts = parts;
     this.checker = new Checker(parts);
+    this.repairer = new Repairer(parts, this.checker);
     this.pace = new Pace(parts.clock);
   }
 
@@ -94,6 +104,9 @@ export class Verifier implements BackgroundWork {
     const { last, run, lost, unlisted, lossCause, causes } = this.parts.isPaused()
       ? emptyLedger()
       : this.ledger;
+    const sinceMs = this.parts.clock.nowUs() / 1000 - repairShownMs;
+    const repairs =
+      this.ledger.repairs?.filter((one) => Date.parse(one.repairedAt) > sinceMs) ?? [];
     const count = lost.length + unlisted;
     const isKnown = count > 0 || (last !== undefined && lossCause === undefined);
     const waiting = last?.causes === causes ? 'current' : 'due';
@@ -104,14 +117,16 @@ export class Verifier implements BackgroundWork {
       unavailable: last?.counts.unavailable ?? null,
       isLossUnchecked: lossCause !== undefined,
       findings: lost.slice(0, shownMax).map(({ finding }) => finding),
+      ...(repairs.length > 0 && { repairs }),
     };
   }
 
   /** One batch of the operator's check. */
   async verify(request: VerifyRequest, onRead: (bytes: number) => void): Promise<VerifyPage> {
-    const { name, projectId, deep, assumeLost, after = this.newRun() } = request;
-    const { run, batch } = await this.advance(after, {
-      scope: { name, projectId },
+    const { name, projectId, account, deep, assumeLost, after = this.newRun() } = request;
+    const { run, batch, repairs } = await this.advance(after, {
+      scope: { name, projectId, account },
+      isForced: true,
       depth: deep === true ? 'bytes' : 'files',
       namesDegraded: assumeLost !== true,
       assumedLost: assumeLost === true ? new Set() : undefined,
@@ -127,11 +142,32 @@ export class Verifier implements BackgroundWork {
       throw new Failure('missing', 'nothing-to-verify', message);
     }
     const findings = await describe(damage, this.parts.names);
-    if (assumeLost !== true) {
-      const isWhole = name === undefined && projectId === undefined;
-      await this.recordRequested({ run, batch, findings, isWhole });
+    const next = isDone ? undefined : run;
+    if (assumeLost === true) return { findings: findings.map(afterRepair), counts, next };
+    const isWhole = name === undefined && projectId === undefined;
+    await this.recordRequested({ run, batch, findings, isWhole });
+    return { findings, repairs, counts, next };
+  }
+
+  /**
+   * Reads and repairs all data of a bucket. Returns the first item that is still not known to be
+   * readable. The quick pass keeps a check that is repeated from reading up to a known loss.
+   */
+  async findUnreadable({ account, name }: ContainerName, signal: AbortSignal) {
+    for (const deep of [false, true]) {
+      let after: Run | undefined;
+      do {
+        signal.throwIfAborted();
+        const page = await this.verify({ account, name, deep, after }, () => undefined);
+        // Segments are objects of their own, and their container may have no copy here.
+        const found = page.findings.find(
+          ({ state, lacks }) => state !== 'degraded' && lacks !== 'segment',
+        );
+        if (found !== undefined) return `${found.what} is ${found.state}`;
+        after = page.next;
+      } while (after !== undefined);
     }
-    return { findings, counts, next: isDone ? undefined : run };
+    return undefined;
   }
 
   /** What would be lost without the devices that are away, and these. */
@@ -164,6 +200,7 @@ export class Verifier implements BackgroundWork {
     const { run, batch } = await this.advance(from, {
       ...options,
       skipsSegments: !this.countsSegments,
+      isForced: false,
     });
     const lost = batch.damage.filter(({ state }) => state === 'lost');
     const hasNews = this.record(lost, await describe(lost, this.parts.names), run);
@@ -207,14 +244,44 @@ export class Verifier implements BackgroundWork {
     return { ...atStart(), causes: this.ledger.causes, workMs: 0 };
   }
 
-  private async advance(from: Run, options: Parameters<Checker['batch']>[1]) {
+  private async advance(from: Run, options: CheckOptions & { readonly isForced: boolean }) {
     const { clock } = this.parts;
     const startedMs = clock.monotonicMs();
-    const batch = await this.checker.batch(from, options);
-    const { position, counts, hasGap = false } = batch;
+    const found = await this.checker.batch(from, options);
     const workMs = from.workMs + clock.monotonicMs() - startedMs;
+    const { left, repairs } = options.assumedLost
+      ? { left: found.damage, repairs: [] }
+      : await this.repair(found.damage, options);
+    const { position, hasGap = false } = found;
+    const [counts, damage] = [{ ...found.counts }, left.flatMap((one) => one ?? [])];
+    for (const one of found.damage) countDamage(counts, one, -1);
+    for (const one of damage) countDamage(counts, one, 1);
+    if (repairs.length > 0) counts.repaired = (counts.repaired ?? 0) + repairs.length;
     const run: Run = { position, counts, hasGap, causes: from.causes, workMs };
-    return { run, batch };
+    return { run, batch: { ...found, counts, damage }, repairs };
+  }
+
+  private async repair(...request: Parameters<Repairer['repair']>) {
+    const { clock, names, objects } = this.parts;
+    const { left, repaired } = await this.repairer.repair(...request);
+    if (repaired.length === 0) return { left, repairs: [] };
+    const repairedAt = new Date(clock.nowUs() / 1000).toISOString();
+    const repairs = (await describe(repaired, names)).map(
+      ({ state: _state, remedy: _remedy, ranges: _ranges, ...named }, at): Repair => ({
+        ...named,
+        from: repaired[at]?.from ?? '',
+        repairedAt,
+      }),
+    );
+    for (const { what, from } of repairs)
+      objects.internals.context.log.warn(
+        { what, from },
+        'lost data was repaired from another copy',
+      );
+    this.ledger.repairs = [...(this.ledger.repairs ?? []), ...repairs].slice(-shownMax);
+    this.pace.noteNews();
+    await this.save();
+    return { left, repairs };
   }
 
   private noteCauses(): void {
@@ -279,10 +346,11 @@ export class Verifier implements BackgroundWork {
   private async recheck(signal?: AbortSignal): Promise<void> {
     const { ledger, parts } = this;
     const entries = [...ledger.lost];
-    const now = await this.checker.again(
+    const judged = await this.checker.again(
       entries.map(({ subject }) => subject),
       signal,
     );
+    const { left: now } = await this.repair(judged, { isForced: false, signal });
     const lost = entries.flatMap((entry, at) =>
       now[at]?.state === 'lost' ? { entry, damage: now[at] } : [],
     );

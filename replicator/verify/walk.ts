@@ -21,6 +21,8 @@ export interface Scope {
   /** A bucket's name, or a volume's name or ID. */
   readonly name?: string | undefined;
   readonly projectId?: string | undefined;
+  /** Only the buckets of this account, which saves the search for all accounts. */
+  readonly account?: string | undefined;
 }
 
 export interface WalkParts {
@@ -52,6 +54,10 @@ export async function* walk(
     (table === BucketContents.rootTable || table === judge.volumes.rootTable) &&
     (scope.projectId === undefined || scope.projectId === projectOf(partition));
   if (from?.within !== undefined) yield* walkKey(parts, from);
+  if (scope.account !== undefined) {
+    const key = { table: BucketContents.rootTable, partition: scope.account, hash: 0 };
+    return from === undefined ? yield* walkKey(parts, { key }) : undefined;
+  }
   let after = from?.key;
   do {
     const { keys, last } = await nextPartitionKeys(view, isWanted, after);

@@ -70,7 +70,13 @@ export async function openDataPlane(
   const endpoints = endpointsAt(parts.baseAddress, settings.api);
   const objects = { ...storage, ...openObjects(storage, context, opened) };
   const gateway = await openVolumes(objects, context, opened);
-  const verifier = await openVerifier(objects, context, opened);
+  // Regions and backups need the verifier, and its repairs need them.
+  const others = Promise.withResolvers<{ regions: LazyRegions; backups: Backups }>();
+  const openSources = async () => {
+    const { openCopySources } = await import('./copy-sources.ts');
+    return await openCopySources({ ...objects, ...(await others.promise) }, context);
+  };
+  const verifier = await openVerifier({ ...objects, openSources }, context, opened);
   const plane = { ...objects, gateway, verifier, listenersTls, endpoints };
   const keys = await openKeys(plane, context, opened);
   const ofStorage = storageCalls(plane, context, opened);
@@ -82,6 +88,7 @@ export async function openDataPlane(
   );
   const trust = openCertificates({ ...plane, regions }, context, opened);
   const backups = await openBackups(plane, context, opened);
+  others.resolve({ regions, backups });
   const status = await openStatus({ ...plane, trust, disks, regions, backups }, context);
   const allMetrics = async () => {
     await plane.workers.collectTraffic(plane.traffic);

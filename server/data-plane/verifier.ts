@@ -35,7 +35,7 @@ import type { DataPlaneParts } from './parts.ts';
 import type { Storage } from './storage.ts';
 import { lostLogFinding } from './volumes/lost-logs.ts';
 
-type Parts = DataPlaneParts & Storage & Objects;
+type Parts = DataPlaneParts & Storage & Objects & Pick<VerifierParts, 'openSources'>;
 
 /** Names only make findings easier to read, so they are not waited for. */
 const nameMsMax = 3_000;
@@ -56,6 +56,7 @@ export async function openVerifier(
     readVolumes: (store) => new VolumeContents(store),
     hasher: new KeyHasher(parts.salt, loadFormerHashes(folder)),
     names: namesOf(parts, context),
+    openSources: parts.openSources,
     holdBucket: holdContainer,
     clock,
     settings: settings.replicator,

@@ -96,6 +96,7 @@ const publicFiles: Readonly<Record<string, readonly string[]>> = {
     's3/iam/regions/shared-iam',
     's3/notify/targets/definition',
     's3/own-client',
+    's3/replication/replica-copies',
     's3/request/bucket-name',
     'traffic',
   ],

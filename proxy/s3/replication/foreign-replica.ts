@@ -93,9 +93,9 @@ function isSameContent({ status, headers }: ForeignResponse, info: ObjectInfo): 
   return etag === info.etag || (isSameTime && !/^[0-9a-f]{32}(-\d+)?$/.test(etag));
 }
 
-async function getStore(
-  { foreignStores }: ReplicationParts,
-  { ref, rule }: ReplicaSource,
+export async function getStore(
+  { foreignStores }: Pick<ReplicationParts, 'foreignStores'>,
+  { ref, rule }: Pick<ReplicaSource, 'ref' | 'rule'>,
 ): Promise<ForeignStore> {
   const store = await foreignStores?.find(ref.container.account, rule.destination);
   if (store !== undefined) return store;
@@ -109,21 +109,30 @@ async function getStore(
 const fieldOf = ({ body }: ForeignResponse, name: string): string | undefined =>
   new RegExp(`<${name}>([^<]{1,1024})<`).exec(body.toString('utf8', 0, 16_384))?.[1];
 
-function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Send {
+export function senderTo(
+  store: ForeignStore,
+  {
+    ref,
+    rule,
+    signal,
+  }: Pick<ReplicaSource, 'ref' | 'rule'> & Partial<Pick<ReplicaSource, 'signal'>>,
+): Send {
   const { target, bucket } = rule.destination;
   return async (query, request, expected = []) => {
     const path = `/${bucket}/${uriEncode(ref.name, true)}${query}`;
-    const response = await store({ signal, ...request, path }).catch((cause: unknown) => {
-      if (isFailure(cause)) throw cause;
-      const message = `Cannot reach replication target ${target}: ${whyUnreachable(cause)}`;
-      throw new Failure('unreachable', 'replication-target-away', message, {
-        cause,
-        facts: { retryAfterMs: pauseMs },
-      });
-    });
+    const response = await store({ ...(signal && { signal }), ...request, path }).catch(
+      (cause: unknown) => {
+        if (isFailure(cause)) throw cause;
+        const message = `Cannot reach replication target ${target}: ${whyUnreachable(cause)}`;
+        throw new Failure('unreachable', 'replication-target-away', message, {
+          cause,
+          facts: { retryAfterMs: pauseMs },
+        });
+      },
+    );
     const { status, headers } = response;
     // CompleteMultipartUpload can fail with status 200.
-    const code = fieldOf(response, 'Code');
+    const code = request.method === 'GET' && status < 300 ? undefined : fieldOf(response, 'Code');
     if (expected.includes(status) || (status < 300 && code === undefined)) return response;
     const isTransient = status < 300 || isTransientStatus(status) || code === 'RequestTimeout';
     const retryAfterMs = [429, 503, 507].includes(status)

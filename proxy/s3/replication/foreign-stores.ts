@@ -1,7 +1,7 @@
 /** The external replication targets. Only the operator supplies their addresses. */
 
 export interface ForeignRequest {
-  readonly method: 'HEAD' | 'PUT' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
   /** Percent-encoded, with its query. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;

@@ -34,7 +34,7 @@ const sinceField = 's3-replication-since';
 const formerField = 's3-replication-former';
 const parsedFormer = new WeakMap<Container, readonly Selection[]>();
 
-const allRules = (container: Container): readonly ReplicationRule[] =>
+export const allRules = (container: Container): readonly ReplicationRule[] =>
   documentOf(replicationDocument, container)?.rules ?? [];
 
 export const enabledRules = (container: Container): readonly ReplicationRule[] =>

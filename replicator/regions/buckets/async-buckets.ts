@@ -11,6 +11,7 @@ import {
   type Page,
 } from '#objects';
 import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
+import { PolledJobs } from '../polled-jobs.ts';
 import type { Region } from '../region-interfaces.ts';
 import { BackgroundDecisions } from './background-decisions.ts';
 import type { AppliedPolicy, BucketCalls, BucketSite, RegionOptions } from './bucket-calls.ts';
@@ -38,6 +39,7 @@ const defaults = {
   pieceBytes: 4 * 1024 * 1024,
   stored: () => undefined,
   accountNames: async () => [],
+  findUnreadable: async () => undefined,
 };
 const sweepPolls = 600;
 
@@ -45,7 +47,7 @@ export class AsyncBuckets {
   readonly policies: RegionPolicies;
   readonly protection: BucketProtection;
   readonly comparisons: Comparisons;
-  private readonly site: BucketSite;
+  readonly site: BucketSite;
   private readonly parts: ServePeerParts;
   private readonly jobs: readonly RunningJob[];
   private readonly changes = new KeyedLocks();
@@ -63,7 +65,7 @@ export class AsyncBuckets {
     this.policies = policies;
     this.comparisons = new Comparisons(site, shipper);
     this.protection = new BucketProtection({ site, policies, accounts });
-    this.parts = { site, shipper, home, policies, merges };
+    this.parts = { site, shipper, home, policies, merges, checks: new PolledJobs(context.clock) };
     const { pollMs } = site;
     context.regions.joined = {
       regionNames: () => [site.link.self(), ...site.link.peers()].map(({ name }) => name),
@@ -141,6 +143,7 @@ export class AsyncBuckets {
   }
 
   async close(): Promise<void> {
+    this.parts.checks.close();
     await Promise.all([this.update(false), ...this.jobs.map((job) => job.stop())]);
     this.site.context.regions.joined = undefined;
   }

@@ -29,6 +29,11 @@ export interface RegionOptions {
   readonly stored?: (account: string) => void;
   /** All accounts, for the search in `copies/former-copies.ts`. */
   readonly accountNames?: () => Promise<readonly string[]>;
+  /** Reads and repairs this region's copy, and names what is still lost or unavailable. */
+  readonly findUnreadable?: (
+    bucket: ContainerName,
+    signal: AbortSignal,
+  ) => Promise<string | undefined>;
   readonly pollMs?: number;
   /** Larger objects travel in pieces of this size. */
   readonly pieceBytes?: number;
@@ -88,6 +93,18 @@ export interface Piece {
   /** The receiver may compress it. The bytes are the original ones either way. */
   readonly compresses?: true;
   readonly bytes: Buffer;
+}
+
+export interface VersionRange extends VersionSlot {
+  /** Its `bodyTagOf`. */
+  readonly tag: string;
+  readonly offset: number;
+  readonly length: number;
+}
+
+export interface CheckedCopy {
+  /** Absent if all its data has been read. */
+  readonly unreadable?: string | undefined;
 }
 
 export interface GroupedRange {
@@ -166,6 +183,10 @@ export interface BucketCalls {
   /** Whether the callee once had the version, and has purged the record of its deletion. */
   hasPurged(bucket: BucketRef, offer: Offer): Promise<boolean>;
   compareNames(bucket: BucketRef, range: GroupedRange): Promise<RangeAnswer>;
+  /** Stored bytes, for the caller's repair. Undefined if the callee does not have them. */
+  readVersion(bucket: BucketRef, range: VersionRange): Promise<Buffer | undefined>;
+  /** Starts `findUnreadable` unless the job is running. Undefined until the job has ended. */
+  checkCopy(bucket: BucketRef, job: string): Promise<CheckedCopy | undefined>;
   /** Unlike the other calls about a bucket, it fetches no settings and needs no copy. */
   report(bucket: BucketRef): Promise<CopyReport>;
   /** Sends one name to the caller. */

@@ -2,7 +2,8 @@
  * Removes this region's copy of a bucket, once the others are shown to have everything:
  *
  * 1. The home marks the copy as leaving, which stops its writers.
- * 2. `drain` compares it with every copy that stays, and stores their regions' epochs.
+ * 2. `drain` compares it with every copy that stays, has each read its data, and stores their
+ *    regions' epochs.
  * 3. The home takes it off the list, and records that it has ended.
  * 4. `erase` deletes its rows, for as long as step 2 is still true of a copy.
  */
@@ -58,7 +59,8 @@ export async function drain(
     return staying.every((to) => throughUsOf(progress, container, to) > sinceUs);
   };
   if (!(await pollUntil(polling, hasCaughtUp))) throw deferredFailure('A copy has not caught up');
-  for (const to of staying) await comparisons.repair({ container, to }, { signal });
+  for (const to of staying)
+    await comparisons.repair({ container, to }, { signal, readsData: isLeaving });
   if (String(epochs()) !== String(before)) throw deferredFailure('A region was rolled back');
   if (isLeaving)
     await changeRegions(site, container, ({ term }) => ({

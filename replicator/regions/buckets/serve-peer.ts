@@ -12,11 +12,13 @@ import {
   type RegionCopy,
   readContainer,
 } from '#objects/for-replicator';
+import type { PolledJobs } from '../polled-jobs.ts';
 import type { Region } from '../region-interfaces.ts';
 import type {
   BucketCalls,
   BucketRef,
   BucketSite,
+  CheckedCopy,
   MergeMode,
   Offer,
   OfferVerdict,
@@ -38,6 +40,7 @@ import { refreshFromHome } from './bucket-upkeep.ts';
 import { answerRange } from './comparison/compare-names.ts';
 import { applyPolicy } from './copies/apply-policy.ts';
 import type { HomeDecisions } from './home-decisions.ts';
+import { readVersion } from './region-copies.ts';
 import type { RegionPolicies } from './region-policies.ts';
 import { recordEnd } from './rollback/ended-copies.ts';
 import { hasPurged } from './rollback/purged-deletions.ts';
@@ -54,6 +57,7 @@ export interface ServePeerParts {
   readonly policies: RegionPolicies;
   /** Limits the merges of all peers. */
   readonly merges: Gate;
+  readonly checks: PolledJobs<CheckedCopy>;
 }
 
 type Opened = { readonly container: Container; readonly to: RegionCopy };
@@ -67,7 +71,7 @@ type HomeCall =
   | 'drained';
 
 export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
-  const { site, shipper, policies, merges } = parts;
+  const { site, shipper, policies, merges, checks } = parts;
   const { context } = site;
   const open = (bucket: BucketRef) => openForPeer(site, bucket, from);
   const containerOf = async (bucket: BucketRef) => (await open(bucket)).container;
@@ -103,6 +107,11 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
     },
     hasPurged: async (bucket, offer) => hasPurged(site, await containerOf(bucket), offer),
     compareNames: async (bucket, range) => answerRange(context, await containerOf(bucket), range),
+    readVersion: async (bucket, range) => readVersion(context, await containerOf(bucket), range),
+    checkCopy: (bucket, job) =>
+      checks.poll(job, async (signal) => ({
+        unreadable: await site.findUnreadable(await containerOf(bucket), signal),
+      })),
     report: (bucket) => reportCopy(site, bucket, from),
     flush: async (bucket, name) => {
       await shipper.ship({ ...(await open(bucket)), name, isForced: true });

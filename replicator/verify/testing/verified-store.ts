@@ -10,7 +10,7 @@ import {
   VirtualClock,
 } from '#common';
 import { settingsWith } from '#common/testing/settings';
-import { createObjectService, objectSettings } from '#objects';
+import { type CopySource, createObjectService, objectSettings } from '#objects';
 import { clusterSettings, createCluster } from '#quorum';
 import type { BlobKey } from '#wire';
 import { compressSync, smallSettings } from '../../../block-gateway/testing/engine-fixture.ts';
@@ -53,6 +53,7 @@ export async function verifiedStore() {
   let volumes = await startGateway();
   const clock = new VirtualClock();
   const suspicions: string[] = [];
+  const sources: CopySource[] = [];
   const parts: VerifierParts = {
     membership: { view: ring, devices },
     cluster,
@@ -73,6 +74,7 @@ export async function verifiedStore() {
     // Its time passes only when a test says so, and it waits for nothing.
     clock: Object.assign(clock, { sleep: async () => {} }),
     settings: { enabled: true, irreparableMax: 1000, callTimeoutMs: 1e12, settleMs: 0 },
+    openSources: async () => sources,
     cursors: memoryCursors(),
     program: 'one',
     ringName: () => 'ring',
@@ -86,7 +88,7 @@ export async function verifiedStore() {
     return all.flatMap((blobs, device) => blobs.map((key: BlobKey) => ({ device, key })));
   };
   return {
-    ...{ world, cluster, objects, clock, parts, verifier, suspicions },
+    ...{ world, cluster, objects, clock, parts, verifier, suspicions, sources },
     get volumes() {
       return volumes;
     },

@@ -9,12 +9,13 @@ import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { containerTable } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import { backupCalls } from '#replicator/backup/backup-calls';
+import { backupCopies } from '#replicator/backup/backup-copies';
 import { BackupJob } from '#replicator/backup/backup-job';
 import type { BackupRecords } from '#replicator/backup/backup-records';
 import type { CloudParts } from '#replicator/backup/cloud-parts';
 import { limitBandwidth } from '#replicator/backup/limit-bandwidth';
 import { restoreBuckets, restoreVolumes } from '#replicator/backup/restoring/restore-cloud';
-import { RestoreOrder } from '#replicator/backup/schemas';
+import { type Access, RestoreOrder } from '#replicator/backup/schemas';
 import { WaitingTime } from '#replicator/backup/waiting-time';
 import type { Verifier } from '#replicator/verify/index';
 import { targetOpener } from '../../interfaces/backup-target.ts';
@@ -59,6 +60,7 @@ export function loadBackups(
     job,
     waiting,
     calls: backupCalls(parts, job, closing),
+    copiesIn: (access: Access) => backupCopies(parts, access),
     restoreBuckets: () => restoreBuckets(parts, readOrder(folder)),
     restoreVolumes: async (signal: AbortSignal) => {
       await restoreVolumes(parts, readOrder(folder), signal);

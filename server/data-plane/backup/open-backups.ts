@@ -6,6 +6,7 @@ import { onceSuccessful } from '#common/work/once-successful';
 import { restoringFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import type { BackupHandlers } from '#replicator/backup/backup-calls';
+import type { backupCopies } from '#replicator/backup/backup-copies';
 import type { BackupJob } from '#replicator/backup/backup-job';
 import { backupRecords } from '#replicator/backup/backup-records';
 import { backupCallTable } from '#replicator/backup/call-table';
@@ -19,6 +20,8 @@ import { importStoredSettings, openStoredSettings } from './stored-settings.ts';
 export interface Backups {
   readonly calls: ControlCalls;
   readonly status: BackupWatch;
+  /** For one round of repairs. Undefined unless the cloud has a target. */
+  findCopies(): Promise<ReturnType<typeof backupCopies> | undefined>;
   /** A backup reads the control plane through the control socket, which must be open. */
   start(opened: Undo): void;
 }
@@ -71,6 +74,10 @@ export async function openBackups(
     };
   return {
     status: watchBackups(records, context),
+    findCopies: async () => {
+      const protection = await records.protection.find();
+      return protection && (await load()).copiesIn(protection.access);
+    },
     calls: {
       ...openStoredSettings(plane, context, opened),
       ...Object.fromEntries(Object.keys(backupCallTable).map((name) => [name, handlerOf(name)])),

@@ -14,6 +14,8 @@ export interface LazyRegions {
   readonly calls: Handlers<'region-' | 'to-regions' | 'policy-' | 'conflict-'>;
   /** Undefined in a cloud without regions. */
   status(): ReturnType<OpenedRegions['status']> | undefined;
+  /** Undefined until the link is open. */
+  buckets(): ReturnType<OpenedRegions['buckets']>;
   /** Updates what `status` says about under-replicated resources. It waits only briefly. */
   refresh(): Promise<void>;
   /** For a rotation of the CA. Does nothing in a cloud without regions. */
@@ -92,6 +94,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
       'to-regions': async (...call) => (await open()).calls['to-regions'](...call),
     },
     status: () => regions?.status(),
+    buckets: () => regions?.buckets(),
     requestLogs: () => regions?.requestLogs,
     refresh: async () => regions?.refresh(),
     replaceLinkKey: async (generation) => (await find())?.key.replace(generation),

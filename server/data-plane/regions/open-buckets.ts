@@ -12,7 +12,7 @@ const service = 'buckets';
 
 /** Called on every member before it serves peers: at startup, or at the region's first join. */
 export async function openBuckets(
-  { regions, objects, control, context }: RegionContext,
+  { regions, objects, verifier, control, context }: RegionContext,
   opened: Undo,
 ): Promise<AsyncBuckets> {
   const link: RegionLink = {
@@ -26,6 +26,7 @@ export async function openBuckets(
   const buckets = new AsyncBuckets(objects, {
     link,
     stored: (account) => control.stored(account),
+    findUnreadable: (bucket, signal) => verifier.findUnreadable(bucket, signal),
     accountNames: async () =>
       (await controlService<ProjectCalls>(control, 'projects').listIds()).map(accountOf),
   });

@@ -6,6 +6,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { ObjectService } from '#objects';
 import type { Cluster } from '#quorum';
 import type { Regions } from '#replicator/regions/region-interfaces';
+import type { Verifier } from '#replicator/verify/index';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
 import type { ServerContext } from '../../process/context.ts';
 
@@ -15,6 +16,7 @@ export interface RegionContext {
   readonly masterKeys: MasterSecret;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
+  readonly verifier: Verifier;
   readonly endpoints: Endpoints;
   readonly control: ControlPlane;
   readonly context: ServerContext;

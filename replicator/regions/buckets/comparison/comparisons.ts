@@ -4,12 +4,13 @@
  * - `audit` is a page of the regular one. The feed's job stores its position, paces it, and sends
  *   the names that differ.
  * - `repair` sends them itself, and so proves that the peer has everything. It serves a refill,
- *   `pileus region verify`, and a copy that leaves.
+ *   `pileus region verify`, and a copy that leaves. For the last two the peer also reads its data,
+ *   because a row does not prove that the data is there.
  *
  * A refill leaves out a bucket whose name another container has at the peer, so that only this
  * bucket waits. Its next audit is then a repair.
  */
-import { inParallel, isFailure, isRecent } from '#common';
+import { Failure, inParallel, isFailure, isRecent, randomHex } from '#common';
 import {
   type ContainerName,
   createWorkIndex,
@@ -20,13 +21,19 @@ import {
 } from '#objects';
 import { copyOf, getRegions, peersOf, readContainer } from '#objects/for-replicator';
 import type { ComparedResource, Comparison } from '../../region-interfaces.ts';
-import type { BucketSite } from '../bucket-calls.ts';
+import type { BucketSite, CheckedCopy } from '../bucket-calls.ts';
 import { bucketRef, checkRecovered, epochOf, isDisplaced, isLost } from '../bucket-settings.ts';
 import { pathOf } from '../copies/missing-copies.ts';
 import { recoverCopy } from '../rollback/recover-copy.ts';
 import type { Shipper } from '../shipping/shipper.ts';
 import { type CopyPair, scanDifferences } from './compare-names.ts';
 import { ComparisonLog, isPostponed, reasonOf } from './comparison-log.ts';
+
+interface RepairOptions {
+  readonly signal: AbortSignal;
+  readonly readsData?: boolean;
+  counted?(differences: number): void;
+}
 
 const bucketsInFlightMax = 4;
 const namesInFlightMax = 128;
@@ -101,10 +108,7 @@ export class Comparisons {
    * On return the peer has answered `held` to everything that it seemed to lack. A name that fails
    * holds up no other. `counted` receives the number of names that differed.
    */
-  async repair(
-    pair: CopyPair,
-    { signal, counted }: { readonly signal: AbortSignal; counted?(differences: number): void },
-  ): Promise<void> {
+  async repair(pair: CopyPair, { signal, counted, readsData }: RepairOptions): Promise<void> {
     const { log, site } = this;
     const { clock } = site.context;
     const scope = this.scopeOf(pair);
@@ -130,6 +134,7 @@ export class Comparisons {
         await clock.sleep(readMs / 4, signal);
       }
       if (errors.length > 0) throw errors[0];
+      if (readsData === true) await this.requireReadable(pair, signal);
     } catch (error) {
       if (!isPostponed(error) && !signal.aborted)
         await log.change(pair, { failure: { reason: reasonOf(error) } });
@@ -159,8 +164,9 @@ export class Comparisons {
       if (copyOf(regions, regions.self) === undefined) return undefined;
       const to = peersOf(regions).find((copy) => copy.region === region && !isLost(site, copy));
       const counted = (differences: number) => Object.assign(result, { differences });
+      const options = { signal, counted, readsData: isRefill !== true };
       if (to !== undefined)
-        await this.repair({ container, to }, { signal, counted }).catch(async (error: unknown) => {
+        await this.repair({ container, to }, options).catch(async (error: unknown) => {
           const isLeftOut = isRefill && isDisplaced(error);
           if (!isLeftOut || !(await this.oweRefill({ container, to }, error))) throw error;
         });
@@ -170,6 +176,19 @@ export class Comparisons {
       if (!isFailure(error) || signal.aborted) throw error;
       return { ...result, error: reasonOf(error) };
     }
+  }
+
+  private async requireReadable({ container, to }: CopyPair, signal: AbortSignal): Promise<void> {
+    const { link, context } = this.site;
+    const job = randomHex(context.random, 16);
+    let checked: CheckedCopy | undefined;
+    while (checked === undefined) {
+      signal.throwIfAborted();
+      checked = await link.call(to.region, true).checkCopy(bucketRef(container), job);
+    }
+    if (checked.unreadable === undefined) return;
+    const message = `Run \`pileus verify\` in region ${to.region}, where ${checked.unreadable}`;
+    throw new Failure('busy', 'region-unverified', message);
   }
 
   /** False if that could not be stored. */

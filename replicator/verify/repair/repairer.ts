@@ -1,0 +1,133 @@
+/** Fetches what a check has found lost from the other copies of it, and judges it again. */
+import { LRUCache } from 'lru-cache';
+import { Failure, inParallel } from '#common';
+import type { CopySource, StoredBucket, StoredItem } from '#objects';
+import type { Checker, CheckerParts } from '../checker.ts';
+import { type Damage, keyOf, type Subject } from '../findings.ts';
+import type { Judge } from '../judge.ts';
+import { repairItem } from './repair-item.ts';
+import { type Attempt, asObstacle, PlaceSearch } from './search-places.ts';
+
+export interface RepairParts extends Pick<CheckerParts, 'objects' | 'clock'> {
+  /** For one round, the nearest first. */
+  openSources(): Promise<readonly CopySource[]>;
+}
+
+export interface RepairRound {
+  /** For each damage that was given, what is left of it. */
+  readonly left: readonly (Damage | undefined)[];
+  readonly repaired: readonly (Damage & { readonly from: string })[];
+}
+
+interface Round {
+  readonly judge: Judge;
+  readonly search: PlaceSearch;
+  readonly sources: readonly CopySource[];
+}
+
+interface Remembered {
+  readonly attempt: Attempt;
+  readonly pauseMs: number;
+  readonly untilMs: number;
+}
+
+const itemsAtOnce = 2;
+const rememberedMax = 10_000;
+/** Before the next attempt. It doubles, since each may cost requests to a backup's target. */
+const pauseMsMin = 3_000;
+const pauseMsMax = 600_000;
+const pauseWithoutCopyMs = 6 * 3_600_000;
+
+export class Repairer {
+  private readonly parts: RepairParts;
+  private readonly checker: Checker;
+  private readonly attempts = new LRUCache<string, Remembered>({ max: rememberedMax });
+
+  constructor(parts: RepairParts, checker: Checker) {
+    this.parts = parts;
+    this.checker = checker;
+  }
+
+  /** Unless `isForced`, what has failed recently keeps the result of that attempt. */
+  async repair(
+    all: readonly (Damage | undefined)[],
+    { isForced, signal }: { readonly isForced: boolean; readonly signal?: AbortSignal | undefined },
+  ): Promise<RepairRound> {
+    const lost = all.flatMap((damage) => (damage?.state === 'lost' ? damage : []));
+    const due = lost.filter(({ subject }) => isForced || this.isDue(subject));
+    const origins = due.length > 0 ? await this.attemptAll(due, signal) : new Map<Damage, string>();
+    // A large object returns with its segments, and a snapshot with its volume.
+    const subjects = origins.size > 0 ? lost.map(({ subject }) => subject) : [];
+    const judged = subjects.length > 0 ? await this.checker.again(subjects, signal) : lost;
+    const now = new Map(lost.map((damage, at) => [damage, judged[at]]));
+    const repaired: RepairRound['repaired'][number][] = [];
+    const left = all.map((damage) => {
+      if (damage === undefined || !now.has(damage)) return damage;
+      const [rest, from, key] = [now.get(damage), origins.get(damage), keyOf(damage.subject)];
+      const { from: _, ...search } = this.attempts.get(key)?.attempt ?? {};
+      if (rest !== undefined && rest.state !== 'degraded') return { ...rest, ...search };
+      this.attempts.delete(key);
+      if (from !== undefined) repaired.push({ ...damage, from });
+      return undefined;
+    });
+    return { left, repaired };
+  }
+
+  private isDue(subject: Subject): boolean {
+    return (this.attempts.get(keyOf(subject))?.untilMs ?? 0) <= this.parts.clock.monotonicMs();
+  }
+
+  /** Returns the place from which each was restored. */
+  private async attemptAll(due: readonly Damage[], signal: AbortSignal | undefined) {
+    const origins = new Map<Damage, string>();
+    const sources = await this.parts.openSources();
+    await this.checker.withPresentJudge(signal, (judge) => {
+      const round = { judge, sources, search: new PlaceSearch() };
+      return inParallel(due, itemsAtOnce, async (damage) => {
+        signal?.throwIfAborted();
+        const attempt = await this.attempt(round, damage).catch(
+          (error: unknown): Attempt => ({ copiesIn: [], obstacle: asObstacle(error).sentence }),
+        );
+        this.remember(damage.subject, attempt);
+        if (attempt.from !== undefined) origins.set(damage, attempt.from);
+      });
+    });
+    return origins;
+  }
+
+  private remember(subject: Subject, attempt: Attempt): void {
+    const beforeMs = this.attempts.get(keyOf(subject))?.pauseMs ?? 0;
+    const pauseMs = Math.min(pauseMsMax, Math.max(pauseMsMin, 2 * beforeMs));
+    const waitMs = attempt.copiesIn === undefined ? pauseWithoutCopyMs : pauseMs;
+    const untilMs = this.parts.clock.monotonicMs() + waitMs;
+    this.attempts.set(keyOf(subject), { attempt, pauseMs, untilMs });
+  }
+
+  private async attempt(round: Round, damage: Damage): Promise<Attempt> {
+    const { subject } = damage;
+    if (subject.of !== 'item') return {};
+    const item = await round.judge.buckets.find(subject.bucket, subject.item);
+    return item ? await this.attemptItem(round, { ...damage, bucket: subject.bucket, item }) : {};
+  }
+
+  private async attemptItem(
+    { judge, search, sources }: Round,
+    { bucket, item, ranges, lacks }: Damage & { bucket: StoredBucket; item: StoredItem },
+  ): Promise<Attempt> {
+    const { objects } = this.parts;
+    const { info, blobs, row } = item;
+    const restoreRow = (body: Buffer) => judge.restoreRow(bucket, item, body);
+    if (row.bodyLength === 0 && (await restoreRow(Buffer.alloc(0))))
+      return { from: "its device's index", copiesIn: [] };
+    // The part of an unfinished upload has no other copy.
+    if (info === undefined) return {};
+    const container = await objects.containers.open(bucket.account, bucket.name);
+    const places = await Promise.all(sources.map((source) => source(container, info)));
+    const lost = { ref: { container, name: info.name }, info, blobs, ranges, restoreRow };
+    return await search.run(places.flat(), async (copy) => {
+      if (lacks === undefined) return await repairItem(objects.internals.context, lost, copy);
+      const message = `Repair cannot replace the ${lacks} that the object lacks. Download the object from that copy, and upload it again`;
+      throw new Failure('conflict', 'repair-impossible', message);
+    });
+  }
+}
