@@ -25,6 +25,7 @@ export type {
   VolumeService,
 } from './volumes/service.ts';
 export type { BlobHolds, StoredBlob, StoredBytes } from './volumes/stored-bytes.ts';
+export type { VolumeCopy } from './volumes/verify/repair-segments.ts';
 export { VolumeContents } from './volumes/verify/volume-contents.ts';
 export { createVolumes, type Volumes, VolumesOfGateway } from './volumes/volumes.ts';
 

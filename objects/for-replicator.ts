@@ -126,7 +126,12 @@ export { typedRow } from './rows/typed-row.ts';
 export { publicVersionId } from './rows/version-block.ts';
 export { containerAt } from './shards/shard-map.ts';
 export { updateObject } from './update-object.ts';
-export { changeVersions, type Decision, type VersionChange } from './versions/change-versions.ts';
+export {
+  changeVersions,
+  type Decision,
+  discardVersion,
+  type VersionChange,
+} from './versions/change-versions.ts';
 export { checkLock, findLockViolation, overrideOf } from './versions/check-locks.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
 export { createdUs } from './versions/history.ts';

@@ -156,7 +156,7 @@ const verifier = await Verifier.open({
   readVolumes: (store) => new VolumeContents(store),
   hasher,
   names: { project: async (id) => id, images: async () => new Map() },
-  openSources: async () => [],
+  openSources: async () => ({ versions: [], volumes: async () => [] }),
   holdBucket: 'volumes',
   clock: systemClock,
   settings: defaultsOf(replicatorSettings),

@@ -2,7 +2,7 @@
  * Opens stored items with the code of a GET, to find what they lack besides their own blobs. Each
  * further dependency of an object is one more step of `check`.
  */
-import { type Failure, isFailure } from '#common';
+import { type Failure, giveBack, isFailure } from '#common';
 import type { Tables } from '#quorum';
 import { openStored } from '../blobs/stored-object.ts';
 import type { ObjectContext } from '../context.ts';
@@ -10,6 +10,7 @@ import { dataKeyOf, encryptionField, ObjectEncryption } from '../encryption/obje
 import type { Fields } from '../fields.ts';
 import { isDynamic, openSegments } from '../large-objects.ts';
 import type { ObjectInfo, ObjectService } from '../object-service.ts';
+import { isCompressed } from '../rows/blob-entries.ts';
 import type { StoredBucket, StoredItem } from './bucket-contents.ts';
 import { restoreHolder } from './restore-holder.ts';
 
@@ -60,6 +61,18 @@ export class ItemOpener {
     if (!this.parts.isForecast)
       await restoreHolder(this.context, this.parts.objects.containers, bucket, item);
     return (await this.checkKey(item)) ?? (await this.checkSegments(bucket, item));
+  }
+
+  /** Reads the compressed blobs of an item, whose frames have checksums of their own. */
+  async unpacks({ blobs }: StoredItem): Promise<boolean> {
+    try {
+      for (const blob of blobs.filter(isCompressed))
+        for await (const chunk of this.context.frames.stream(blob, 0, blob.length)) giveBack(chunk);
+      return true;
+    } catch (error) {
+      if (isFailure(error, 'corrupt')) return false;
+      throw error;
+    }
   }
 
   private async checkKey(item: Pick<StoredItem, 'system' | 'info'>): Promise<Lack | undefined> {

@@ -1,19 +1,27 @@
 /** The cloud's backups, as a source for the repair of lost data. */
 import { onceSuccessful } from '#common/work/once-successful';
-import { bodyTagOf, type CopySource, type VersionCopy } from '#objects';
+import { bodyTagOf, type CopyPlace, type CopySource, type VersionCopy } from '#objects';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
+import type { BackedUpVolume } from './cloud-volumes.ts';
 import { readBody } from './repository/bodies.ts';
-import { bucketKey, type Entry } from './repository/entries.ts';
+import { bucketKey, type Entry, volumeKey } from './repository/entries.ts';
+import type { VolumeStore } from './repository/file-store.ts';
 import { IndexReader } from './repository/index-reader.ts';
 import { listBackups } from './repository/manifests.ts';
 import type { Access } from './schemas.ts';
 import { decodeVersion } from './stored-versions.ts';
 
+export interface BackupCopies {
+  readonly versions: CopySource;
+  /** The newest backup of a volume. The volume has lost the pins of all earlier ones. */
+  volume(project: string, id: string): CopyPlace<{ store: VolumeStore; volume: BackedUpVolume }>;
+}
+
 const name = 'the off-site backup';
 const cachedLeavesMax = 2;
 
 /** For one round of repairs. A later backup may have a damaged file where an earlier has none. */
-export function backupCopies(parts: CloudParts, access: Access): { readonly versions: CopySource } {
+export function backupCopies(parts: CloudParts, access: Access): BackupCopies {
   const repository = openRepository(parts, access);
   const indexes = onceSuccessful(async () =>
     (await listBackups(repository))
@@ -30,6 +38,13 @@ export function backupCopies(parts: CloudParts, access: Access): { readonly vers
       for await (const [, entry] of index.scan(prefix, prefix, () => undefined)) yield entry;
   }
   return {
+    volume: (project, id) => ({
+      name,
+      async *copies() {
+        for await (const { volume } of entries(volumeKey(project, id)))
+          if (volume !== undefined) return yield { store: repository.volumeStore(), volume };
+      },
+    }),
     versions: async (container, info) => {
       async function* copies(): AsyncGenerator<VersionCopy, void> {
         const tried = new Set<string>();

@@ -25,7 +25,13 @@ export interface StoredVolume {
 
 /** Identifies what was checked, so that it can be checked again. */
 export type Subject =
-  | { readonly of: 'item'; readonly bucket: StoredBucket; readonly item: ItemName }
+  | {
+      readonly of: 'item';
+      readonly bucket: StoredBucket;
+      readonly item: ItemName;
+      /** The devices' checksums match, so only decompressing shows the damage. */
+      readonly hasBadFrames?: true;
+    }
   | { readonly of: 'volume'; readonly volume: StoredVolume; readonly point: VolumePoint }
   /** Listings that failed. */
   | { readonly of: 'bucket'; readonly bucket: StoredBucket }

@@ -61,7 +61,7 @@ export interface JudgeParts extends ProbeParts {
   readonly skipsSegments?: boolean;
 }
 
-type Verdict = Omit<Damage, 'subject'>;
+type Verdict = Omit<Damage, 'subject'> & { readonly hasBadFrames?: true };
 
 const attemptsMax = 3;
 const recentUs = 10_000_000;
@@ -134,31 +134,46 @@ export class Judge {
 
   /** The present state of an earlier finding. */
   async again(subject: Subject): Promise<Damage | undefined> {
-    if (subject.of === 'item') return await this.item(subject.bucket, subject.item);
+    if (subject.of === 'item')
+      return await this.item(subject.bucket, subject.item, subject.hasBadFrames);
     return subject.of === 'volume'
       ? (await this.volume(subject.volume, [subject.point]))[0]
       : undefined;
   }
 
-  /** False if no replica of the item's row is corrupt. */
-  async restoreRow(bucket: StoredBucket, item: StoredItem, body: Buffer): Promise<boolean> {
-    const { version } = item.row;
-    for (const ref of await this.buckets.locate(bucket, item))
-      if (await restoreRow(this.parts, ref, { version, body })) return true;
-    return false;
+  probe(blobId: string): Promise<BlobCondition> {
+    return probeBlob(this.parts, blobId);
   }
 
-  private item(bucket: StoredBucket, name: ItemName): Promise<Damage | undefined> {
+  async restoreRow(bucket: StoredBucket, item: StoredItem, body: Buffer): Promise<void> {
+    for (const ref of await this.buckets.locate(bucket, item))
+      await restoreRow(this.parts, ref, { version: item.row.version, body });
+  }
+
+  private item(
+    bucket: StoredBucket,
+    name: ItemName,
+    unpacks?: boolean,
+  ): Promise<Damage | undefined> {
     return orUnavailable(
       { of: 'item', bucket, item: name },
       async (): Promise<Damage | undefined> => {
         let item = await this.buckets.find(bucket, name);
         for (let attempt = 1; item !== undefined && attempt <= attemptsMax; attempt++) {
-          const verdict = await this.probeItem(bucket, item);
-          if (verdict === undefined) return undefined;
+          const found = await this.probeItem(bucket, item, unpacks);
+          if (found === undefined) return undefined;
+          const { hasBadFrames, ...verdict } = found;
           const later = await this.buckets.find(bucket, name);
           if (later !== undefined && contentOf(later) === contentOf(item))
-            return { subject: { of: 'item', bucket, item: later.name }, ...verdict };
+            return {
+              subject: {
+                of: 'item',
+                bucket,
+                item: later.name,
+                ...(hasBadFrames && { hasBadFrames }),
+              },
+              ...verdict,
+            };
           item = later;
         }
         return undefined;
@@ -166,10 +181,17 @@ export class Judge {
     );
   }
 
-  private async probeItem(bucket: StoredBucket, item: StoredItem): Promise<Verdict | undefined> {
+  private async probeItem(
+    bucket: StoredBucket,
+    item: StoredItem,
+    unpacks = this.parts.depth === 'bytes',
+  ): Promise<Verdict | undefined> {
     const own = await this.probeData(bucket, item);
     if (own !== undefined && own.state !== 'degraded') return own;
     try {
+      const isUnpacked = unpacks && this.parts.assumedLost === undefined;
+      if (isUnpacked && !(await this.opener.unpacks(item)))
+        return { state: this.parts.view.isUncertain ? 'unavailable' : 'lost', hasBadFrames: true };
       const lack = await this.opener.check(bucket, item);
       return lack ? { state: this.parts.view.isUncertain ? 'unavailable' : 'lost', ...lack } : own;
     } catch (error) {

@@ -74,7 +74,7 @@ export async function openDataPlane(
   const others = Promise.withResolvers<{ regions: LazyRegions; backups: Backups }>();
   const openSources = async () => {
     const { openCopySources } = await import('./copy-sources.ts');
-    return await openCopySources({ ...objects, ...(await others.promise) }, context);
+    return await openCopySources({ ...objects, gateway, ...(await others.promise) }, context);
   };
   const verifier = await openVerifier({ ...objects, openSources }, context, opened);
   const plane = { ...objects, gateway, verifier, listenersTls, endpoints };

@@ -42,19 +42,36 @@ export async function assessManifest(
       const { state } = await probe(id);
       if (state !== 'intact') damaged.set(id, state);
     });
-  const tail: Run[] = [];
-  for (const run of manifest.tail)
-    tail.push({ ...run, end: run.end ?? (await storedEnd(volumeId, run, probe)) });
-  await probeAll(mapBlobsOf(volumeId, { ...manifest, tail }));
+  const stored = await withStoredTail(volumeId, manifest, probe);
+  await probeAll(mapBlobsOf(volumeId, stored));
   if (![...damaged.values()].every((one) => one === 'degraded'))
     return { damaged, state: undefined };
-  // Maps and segment headers are not encrypted.
-  const context = { blobs, cacheIds: new CacheIds(), cache: { drop: () => undefined } };
-  const loader = new ManifestLoader({ context, volumeId, sizeBytes, ciphers: new Ciphers() });
-  const state = await loader.load({ ...manifest, tail });
+  const state = await loadState(blobs, { volumeId, sizeBytes, manifest: stored });
   const live = [...state.segments.all()].filter(({ liveSectors }) => liveSectors > 0);
   await probeAll(live.map(({ blobId }) => blobId));
   return { damaged, state };
+}
+
+/** Maps and segment headers are not encrypted, so only a reader of data needs `ciphers`. */
+export function loadState(
+  blobs: Blobs,
+  { volumeId, sizeBytes, manifest }: Content,
+  ciphers = new Ciphers(),
+): Promise<VolumeState> {
+  const context = { blobs, cacheIds: new CacheIds(), cache: { drop: () => undefined } };
+  return new ManifestLoader({ context, volumeId, sizeBytes, ciphers }).load(manifest);
+}
+
+/** Closes the run of an open volume. */
+export async function withStoredTail(
+  volumeId: string,
+  manifest: Manifest,
+  probe: ProbeBlob,
+): Promise<Manifest> {
+  const tail: Run[] = [];
+  for (const run of manifest.tail)
+    tail.push({ ...run, end: run.end ?? (await storedEnd(volumeId, run, probe)) });
+  return { ...manifest, tail };
 }
 
 /** The ranges that are in these blobs, merged, as offsets and lengths in bytes. */

@@ -9,6 +9,7 @@ import { type Call, send, texts } from '../testing/signed-client.ts';
 import { writeForeignReplica } from './foreign-replica.ts';
 import type { ForeignStore, ForeignStores } from './foreign-stores.ts';
 import { replicaHeader } from './incoming-replica.ts';
+import { replicaCopies } from './replica-copies.ts';
 import { enabledRules } from './selection.ts';
 
 const clouds: S3TestServer[] = [];
@@ -193,4 +194,27 @@ test('the backlog of a removed destination is FAILED, and is not sent later', as
   expect(await statuses()).toEqual(['COMPLETED', 'FAILED']);
   await configure(east, 'moved');
   expect(await statuses()).toEqual(['COMPLETED', 'FAILED']);
+});
+
+test('a replica at the target is a copy for the repair of its version', async () => {
+  await createInBoth('repair');
+  await configure(east, 'repair');
+  await ask(east, 'PUT', '/repair/k', { body: 'a <Code>body</Code>' });
+  await until(async () => (await statusOf(east, '/repair/k')) === 'COMPLETED');
+  const { objects } = clouds[east] ?? assert.fail();
+  const container = await objects.containers.resolve('repair', '');
+  const { info } = await objects.objects.get({ container, name: 'k' });
+  const find =
+    async (): Promise<ForeignStore> =>
+    ({ method, path, headers = {} }) =>
+      ask(west, method, path, { headers });
+  const source = replicaCopies({ objects, clock: systemClock, foreignStores: { find } });
+  const [place = assert.fail()] = await source(container, info);
+  const [copy = assert.fail()] = await Array.fromAsync(place.copies());
+  expect([place.name, String(await buffer(copy.read(2, 17)))]).toEqual([
+    'bucket repair of replication target far',
+    '<Code>body</Code>',
+  ]);
+  await ask(west, 'DELETE', `/repair/k?versionId=${info.versionId}`);
+  expect(await Array.fromAsync(place.copies())).toEqual([]);
 });

@@ -13,10 +13,12 @@ import {
   copyOf,
   deferredFailure,
   discardReplaced,
+  discardVersion,
   getRegions,
   objectRef,
   objectTable,
   peersOf,
+  toVersionRow,
   versionTable,
 } from '#objects/for-replicator';
 import type { BucketSite } from './bucket-calls.ts';
@@ -88,6 +90,10 @@ export async function erase({ site, signal }: Upkeep, container: Container): Pro
         const { previous } = await context.tables.update(ref, () => 'delete');
         if (table === objectTable)
           discardReplaced(context, { container, name: sort }, { previous });
+        else if (previous !== undefined) {
+          const version = toVersionRow(previous);
+          discardVersion(context, { container, name: version.info.name }, version);
+        }
       });
       marker = page.more ? keys.at(-1) : undefined;
     }

@@ -5,7 +5,7 @@
  * 2. Compare the parts with the MD5 sums in the row.
  * 3. Store each lost blob under its own ID, or an inline body under its row's own version.
  *
- * Invariant: only bytes that have passed step 2 are stored. The row does not change, so locks,
+ * Invariant: only bytes that have passed step 2 are stored. The row stays as it is, so locks,
  * stamps and concurrent writes do not matter, and all that share a blob are repaired with it.
  */
 import { createHash, hash } from 'node:crypto';
@@ -37,7 +37,9 @@ export interface LostItem {
   readonly blobs: readonly BodyBlob[];
   /** Absent if all of it is lost. */
   readonly ranges: readonly ByteRange[] | undefined;
-  restoreRow(body: Buffer): Promise<unknown>;
+  /** The devices take its blobs for intact, and would not replace them. */
+  readonly hasBadFrames: boolean;
+  restoreRow(body: Buffer): Promise<void>;
 }
 
 interface Span {
@@ -167,15 +169,17 @@ class ItemRepair {
     const stored = storedLength === undefined ? bytes : packFrames([bytes]);
     const fits = stored.length === (storedLength ?? length);
     const layout = { code: codeOfId(id), disks: blobs.classes?.classOf(id) };
-    const put = await blobs.put([stored], fits ? { ...layout, id } : layout);
+    const keepsId = fits && !this.input.item.hasBadFrames;
+    const put = await blobs.put([stored], keepsId ? { ...layout, id } : layout);
     if (put.id === id) return;
     const next = { id: put.id, length, ...(storedLength && { storedLength: stored.length }) };
     await this.swap(blob, held([next], sinceUs));
   }
 
   /**
-   * Another release of Zstandard may compress to another length, and too few devices may be left
-   * for the erasure code. The row then gets a new blob, as in a conversion.
+   * Another release of Zstandard may compress to another length, too few devices may be left for
+   * the erasure code, and devices keep frames that they received damaged. The row then gets a new
+   * blob, as in a conversion.
    */
   private async swap(lost: BodyBlob, next: readonly BodyBlob[]): Promise<void> {
     const { item } = this.input;

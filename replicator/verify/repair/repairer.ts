@@ -1,16 +1,26 @@
 /** Fetches what a check has found lost from the other copies of it, and judges it again. */
 import { LRUCache } from 'lru-cache';
 import { Failure, inParallel } from '#common';
-import type { CopySource, StoredBucket, StoredItem } from '#objects';
+import type { CopyPlace, CopySource, StoredBucket, StoredItem } from '#objects';
+import type { BlobCondition } from '#quorum';
 import type { Checker, CheckerParts } from '../checker.ts';
-import { type Damage, keyOf, type Subject } from '../findings.ts';
+import { type Damage, keyOf, type StoredVolume, type Subject } from '../findings.ts';
 import type { Judge } from '../judge.ts';
 import { repairItem } from './repair-item.ts';
 import { type Attempt, asObstacle, PlaceSearch } from './search-places.ts';
 
+/** Restores lost segments from one copy of a volume, and fails if it restores none. */
+export type VolumeRepair = (probe: (id: string) => Promise<BlobCondition>) => Promise<void>;
+
+/** Each lists the nearest place first. */
+export interface RepairSources {
+  readonly versions: readonly CopySource[];
+  volumes(volume: StoredVolume): Promise<readonly CopyPlace<VolumeRepair>[]>;
+}
+
 export interface RepairParts extends Pick<CheckerParts, 'objects' | 'clock'> {
-  /** For one round, the nearest first. */
-  openSources(): Promise<readonly CopySource[]>;
+  /** For one round. */
+  openSources(): Promise<RepairSources>;
 }
 
 export interface RepairRound {
@@ -22,7 +32,9 @@ export interface RepairRound {
 interface Round {
   readonly judge: Judge;
   readonly search: PlaceSearch;
-  readonly sources: readonly CopySource[];
+  readonly sources: RepairSources;
+  /** One attempt serves a volume with all its snapshots. */
+  readonly volumes: Map<string, Promise<Attempt>>;
 }
 
 interface Remembered {
@@ -82,7 +94,7 @@ export class Repairer {
     const origins = new Map<Damage, string>();
     const sources = await this.parts.openSources();
     await this.checker.withPresentJudge(signal, (judge) => {
-      const round = { judge, sources, search: new PlaceSearch() };
+      const round = { judge, sources, search: new PlaceSearch(), volumes: new Map() };
       return inParallel(due, itemsAtOnce, async (damage) => {
         signal?.throwIfAborted();
         const attempt = await this.attempt(round, damage).catch(
@@ -105,25 +117,31 @@ export class Repairer {
 
   private async attempt(round: Round, damage: Damage): Promise<Attempt> {
     const { subject } = damage;
+    if (subject.of === 'volume') return await this.attemptVolume(round, subject.volume);
     if (subject.of !== 'item') return {};
     const item = await round.judge.buckets.find(subject.bucket, subject.item);
     return item ? await this.attemptItem(round, { ...damage, bucket: subject.bucket, item }) : {};
   }
 
+  private attemptVolume({ judge, search, sources, volumes }: Round, volume: StoredVolume) {
+    return volumes.getOrInsertComputed(volume.id, async () =>
+      search.run(await sources.volumes(volume), (repair) => repair((id) => judge.probe(id))),
+    );
+  }
+
   private async attemptItem(
     { judge, search, sources }: Round,
-    { bucket, item, ranges, lacks }: Damage & { bucket: StoredBucket; item: StoredItem },
+    { bucket, item, subject, ranges, lacks }: Damage & { bucket: StoredBucket; item: StoredItem },
   ): Promise<Attempt> {
     const { objects } = this.parts;
-    const { info, blobs, row } = item;
+    const { info, blobs } = item;
     const restoreRow = (body: Buffer) => judge.restoreRow(bucket, item, body);
-    if (row.bodyLength === 0 && (await restoreRow(Buffer.alloc(0))))
-      return { from: "its device's index", copiesIn: [] };
     // The part of an unfinished upload has no other copy.
     if (info === undefined) return {};
     const container = await objects.containers.open(bucket.account, bucket.name);
-    const places = await Promise.all(sources.map((source) => source(container, info)));
-    const lost = { ref: { container, name: info.name }, info, blobs, ranges, restoreRow };
+    const places = await Promise.all(sources.versions.map((source) => source(container, info)));
+    const hasBadFrames = subject.of === 'item' && subject.hasBadFrames === true;
+    const lost = { ref: { container, name: info.name }, hasBadFrames, info, blobs, ranges, restoreRow };
     return await search.run(places.flat(), async (copy) => {
       if (lacks === undefined) return await repairItem(objects.internals.context, lost, copy);
       const message = `Repair cannot replace the ${lacks} that the object lacks. Download the object from that copy, and upload it again`;

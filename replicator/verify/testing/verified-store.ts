@@ -14,15 +14,17 @@ import { type CopySource, createObjectService, objectSettings } from '#objects';
 import { clusterSettings, createCluster } from '#quorum';
 import type { BlobKey } from '#wire';
 import { compressSync, smallSettings } from '../../../block-gateway/testing/engine-fixture.ts';
+import { testKeys } from '../../../block-gateway/testing/volumes-fixture.ts';
 import { memoryCursors } from '../../devices/cursor.ts';
 import { ReplicatorFixture, salt } from '../../devices/testing/world.ts';
 import type { Finding } from '../findings.ts';
 import { remainingPlacement } from '../remains.ts';
+import type { RepairSources } from '../repair/repairer.ts';
 import { Verifier, type VerifierParts, type VerifyRequest } from '../verifier.ts';
 
 export const blobBytes = 65_536;
 
-export async function verifiedStore() {
+export async function verifiedStore({ compresses = false } = {}) {
   const world = new ReplicatorFixture({ devices: 6 });
   const { random, devices, hasher, ring } = world;
   const cluster = world.cluster();
@@ -37,6 +39,7 @@ export async function verifiedStore() {
       erasurePolicies: 'cold=4+2',
     }),
     deviceCount: () => 6,
+    allReadCompressed: () => compresses,
     soleCoordinator: true,
   });
   const startGateway = () =>
@@ -48,12 +51,16 @@ export async function verifiedStore() {
       settings: smallSettings,
       metrics: createMetrics(),
       gateway: 'gateway-1',
+      keys: testKeys,
       compress: compressSync,
     });
   let volumes = await startGateway();
   const clock = new VirtualClock();
   const suspicions: string[] = [];
-  const sources: CopySource[] = [];
+  const sources: { versions: CopySource[]; volumes: RepairSources['volumes'] } = {
+    versions: [],
+    volumes: async () => [],
+  };
   const parts: VerifierParts = {
     membership: { view: ring, devices },
     cluster,

@@ -214,6 +214,12 @@ class GatewayVolumes implements CloudVolumes {
 
 type IndexPage = Awaited<ReturnType<KeyParts['gateway']['volumes']['list']>>;
 
+/** Where a volume's backup is in the store, and what opens it. */
+export function locationOf(volume: BackedUpVolume) {
+  const { backup, key } = recordOf(volume);
+  return { backup, passphrase: key?.key };
+}
+
 const readingOf = ({ signal }: VolumeWork, { backup, key }: VolumeRecord) => ({
   backup,
   signal,

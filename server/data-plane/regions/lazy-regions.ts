@@ -16,6 +16,7 @@ export interface LazyRegions {
   status(): ReturnType<OpenedRegions['status']> | undefined;
   /** Undefined until the link is open. */
   buckets(): ReturnType<OpenedRegions['buckets']>;
+  link(): OpenedRegions['link'] | undefined;
   /** Updates what `status` says about under-replicated resources. It waits only briefly. */
   refresh(): Promise<void>;
   /** For a rotation of the CA. Does nothing in a cloud without regions. */
@@ -95,6 +96,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
     },
     status: () => regions?.status(),
     buckets: () => regions?.buckets(),
+    link: () => regions?.link,
     requestLogs: () => regions?.requestLogs,
     refresh: async () => regions?.refresh(),
     replaceLinkKey: async (generation) => (await find())?.key.replace(generation),

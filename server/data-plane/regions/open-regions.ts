@@ -13,9 +13,11 @@ import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { behindGate } from '#replicator/regions/link/transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
 import type { LinkKey } from '#replicator/regions/link-key';
+import type { Regions } from '#replicator/regions/region-interfaces';
 import { meterRegions, regionProblems, regionStatuses } from '#replicator/regions/region-report';
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import type { RegionStore } from '#replicator/regions/region-store';
+import type { Gateway } from '../../interfaces/gateway.ts';
 import {
   controlService,
   type IdentityControl,
@@ -27,9 +29,11 @@ import { openBuckets } from './open-buckets.ts';
 import { type IamParts, openIam } from './open-iam.ts';
 import { openProtection } from './open-protection.ts';
 import type { RegionContext } from './region-context.ts';
+import { offerVolumeCopies } from './volume-copies.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'>, IamParts {
   readonly baseAddress: BaseAddress;
+  readonly gateway: Gateway;
   readonly ownRequests: RegionPeer;
 }
 
@@ -42,6 +46,7 @@ export interface OpenedRegions {
     readonly problems: readonly string[];
   };
   refresh(): Promise<void>;
+  readonly link: Regions;
   readonly key: LinkKey;
   readonly requestLogs: RegionLogs;
   /** Fails the calls in flight, so that the roles close without waiting for them. */
@@ -79,6 +84,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   });
   store = link.store;
   link.regions.offer('requests', () => parts.ownRequests);
+  offerVolumeCopies(link.regions, parts.gateway.volumes);
   const report = { ...link, clock };
   meterRegions(report, metrics);
   const linkCalls: LinkCalls = link.controlPlaneCalls;
@@ -96,6 +102,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
       return { regions: withSummary(regions), problems };
     },
     refresh: () => board.refresh(),
+    link: link.regions,
     key: link.key,
     requestLogs: {
       names: () => link.regions.list().map(({ name }) => name),

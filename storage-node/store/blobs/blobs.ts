@@ -281,8 +281,10 @@ export class Blobs implements BlobSink {
     const { offset, length, isDirect: isUpkeep = false } = range;
     const state = this.options.blobStates.committed(key);
     if (state === undefined) throw blobMissing(key);
-    if (state.lost) throw blobCorrupt(key, 'checksum');
     const end = Math.min(offset + length, state.length);
+    // The intact blocks of a corrupt file stay readable. Its last byte tells that it is not whole.
+    if (state.lost && (state.slot === 0 || end === state.length))
+      throw blobCorrupt(key, 'checksum');
     if (offset >= end) {
       if (await this.hasBytes(key, state)) return nothing;
       throw blobCorrupt(key, 'file');
@@ -400,7 +402,7 @@ export class Blobs implements BlobSink {
     });
   }
 
-  /** The blob reads as corrupt until it is stored again or deleted. */
+  /** The blob cannot be read to its end until it is stored again or deleted. */
   async quarantine(key: BlobKey, state: BlobState): Promise<void> {
     const { committer, blobStates } = this.options;
     const mark = async () => {
