@@ -3,7 +3,7 @@
  * data plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
 
-import { type Metrics, repeatPoll, type Undo } from '#common';
+import { Failure, type Metrics, repeatPoll, type Undo } from '#common';
 import type { HistoryRecorder } from '#core/dashboard/history/history-recorder';
 import { ensureTable } from '#membership/disks/code-table';
 import { relieveSsds } from '#membership/disks/relieve-ssds';
@@ -71,10 +71,12 @@ export async function openDataPlane(
   const objects = { ...storage, ...openObjects(storage, context, opened) };
   const gateway = await openVolumes(objects, context, opened);
   // Regions and backups need the verifier, and its repairs need them.
-  const others = Promise.withResolvers<{ regions: LazyRegions; backups: Backups }>();
+  let others: { regions: LazyRegions; backups: Backups } | undefined;
   const openSources = async () => {
+    if (others === undefined)
+      throw new Failure('busy', 'not-ready', 'The cloud is still starting. Try again shortly');
     const { openCopySources } = await import('./copy-sources.ts');
-    return await openCopySources({ ...objects, gateway, ...(await others.promise) }, context);
+    return await openCopySources({ ...objects, gateway, ...others }, context);
   };
   const verifier = await openVerifier({ ...objects, openSources }, context, opened);
   const plane = { ...objects, gateway, verifier, listenersTls, endpoints };
@@ -88,7 +90,7 @@ export async function openDataPlane(
   );
   const trust = openCertificates({ ...plane, regions }, context, opened);
   const backups = await openBackups(plane, context, opened);
-  others.resolve({ regions, backups });
+  others = { regions, backups };
   const status = await openStatus({ ...plane, trust, disks, regions, backups }, context);
   const allMetrics = async () => {
     await plane.workers.collectTraffic(plane.traffic);

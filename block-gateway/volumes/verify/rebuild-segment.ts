@@ -2,7 +2,7 @@
  * Rebuilds a lost segment from the sectors that a copy of the volume has. Whatever the devices can
  * still read of it is kept. Sectors that nothing refers to become zeros.
  *
- * Invariant: the result has the layout that the extent maps record, and no needed sector is made up.
+ * Invariant: the result has the layout that the maps record, and no needed sector is made up.
  */
 import { constants, zstdCompressSync } from 'node:zlib';
 import type { Blobs } from '#quorum';

@@ -295,3 +295,17 @@ scenario("a region that was rolled back takes its peer's policies", async ({ par
   await policies.refill('oslo');
   expect(await policies.list()).toEqual(await oslo.buckets.policies.list());
 });
+
+scenario('a copy is not erased while the one that stays has lost data', async (scene) => {
+  const { paris, oslo, pass } = scene;
+  await paris.create('safe', 'eu');
+  await paris.put('safe', 'ledger');
+  await pass(3);
+  paris.unreadable = 'object safe/ledger is lost';
+  await paris.buckets.setPolicy(await paris.open('safe'), 'default');
+  await pass(120);
+  expect(await oslo.keys('safe')).toEqual(['ledger']);
+  paris.unreadable = undefined;
+  await pass(400);
+  expect([await paris.keys('safe'), await oslo.bucketNames()]).toEqual([['ledger'], []]);
+});

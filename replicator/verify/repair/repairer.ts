@@ -92,14 +92,17 @@ export class Repairer {
   /** Returns the place from which each was restored. */
   private async attemptAll(due: readonly Damage[], signal: AbortSignal | undefined) {
     const origins = new Map<Damage, string>();
-    const sources = await this.parts.openSources();
+    let sources: Promise<RepairSources> | undefined;
     await this.checker.withPresentJudge(signal, (judge) => {
-      const round = { judge, sources, search: new PlaceSearch(), volumes: new Map() };
+      const round = { judge, search: new PlaceSearch(), volumes: new Map() };
       return inParallel(due, itemsAtOnce, async (damage) => {
         signal?.throwIfAborted();
-        const attempt = await this.attempt(round, damage).catch(
-          (error: unknown): Attempt => ({ copiesIn: [], obstacle: asObstacle(error).sentence }),
-        );
+        sources ??= this.parts.openSources();
+        const attempt = await sources
+          .then((open) => this.attempt({ ...round, sources: open }, damage))
+          .catch(
+            (error: unknown): Attempt => ({ copiesIn: [], obstacle: asObstacle(error).sentence }),
+          );
         this.remember(damage.subject, attempt);
         if (attempt.from !== undefined) origins.set(damage, attempt.from);
       });
@@ -141,7 +144,14 @@ export class Repairer {
     const container = await objects.containers.open(bucket.account, bucket.name);
     const places = await Promise.all(sources.versions.map((source) => source(container, info)));
     const hasBadFrames = subject.of === 'item' && subject.hasBadFrames === true;
-    const lost = { ref: { container, name: info.name }, hasBadFrames, info, blobs, ranges, restoreRow };
+    const lost = {
+      ref: { container, name: info.name },
+      hasBadFrames,
+      info,
+      blobs,
+      ranges,
+      restoreRow,
+    };
     return await search.run(places.flat(), async (copy) => {
       if (lacks === undefined) return await repairItem(objects.internals.context, lost, copy);
       const message = `Repair cannot replace the ${lacks} that the object lacks. Download the object from that copy, and upload it again`;

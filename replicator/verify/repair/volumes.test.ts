@@ -43,7 +43,10 @@ async function backUp(volume: string, whole: boolean) {
   const { prefix } = await backupCalls(store.volumes).create(place, { volume, whole });
   store.sources.volumes = async ({ id }) => {
     const { context } = store.volumes.routerParts;
-    const copy = await backupCopy({ ...place, backup: prefix }, { ...context, passphrase: undefined });
+    const copy = await backupCopy(
+      { ...place, backup: prefix },
+      { ...context, passphrase: undefined },
+    );
     async function* copies() {
       yield (probe: Parameters<typeof repairSegments>[0]['probe']) =>
         repairSegments({ ...context, probe }, id, copy);

@@ -62,6 +62,8 @@ export class TestSites {
 }
 
 export class TestSite {
+  /** What a check of any of its copies finds. */
+  unreadable: string | undefined;
   readonly self: Entry;
   readonly objects: ObjectService;
   readonly board: ProtectionBoard;
@@ -106,7 +108,11 @@ export class TestSite {
       call: (region: string) => regions.of<BucketCalls>(region, 'buckets'),
     };
     this.openBuckets = () =>
-      new AsyncBuckets(this.objects, { link, accountNames: async () => [account] });
+      new AsyncBuckets(this.objects, {
+        link,
+        accountNames: async () => [account],
+        findUnreadable: async () => this.unreadable,
+      });
     this.buckets = this.openBuckets();
     regions.offer('buckets', (from) => this.buckets.calls(from));
     const kinds = () => ({ bucket: this.buckets.protection, volume: noVolumes });
