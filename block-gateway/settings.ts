@@ -169,7 +169,7 @@ export const blockGatewaySettings = declareSettings({
     min: 0,
     max: 0.95,
     about:
-      'Fraction of dead data that the cleaner leaves in a quiet volume. A busy one may have half its live data more. A higher value saves writes, and leaves volumes more fragmented.',
+      'Fraction of dead data that the cleaner leaves in a quiet volume, as far as its budget allows. A busy one may have half its live data more. A higher value saves writes, and leaves volumes more fragmented.',
   },
   reclaimRestRatio: {
     type: 'number',

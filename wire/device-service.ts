@@ -282,8 +282,8 @@ export interface DeviceService {
    */
   readBlob(key: BlobKey, offset: number, length: number): Promise<Buffer>;
   /**
-   * Like `readBlob` in one synchronous step, for a store of this thread. Undefined unless all of the
-   * range is in the page cache and intact. The bytes are valid until the next such call.
+   * Like `readBlob` in one synchronous step, for a store of this thread. Undefined unless the
+   * whole range is in the page cache and intact. The bytes are valid until the next such call.
    */
   readBlobNow?: ((key: BlobKey, offset: number, length: number) => Buffer | undefined) | undefined;
   statBlob(key: BlobKey): Promise<BlobInfo | undefined>;

@@ -33,7 +33,7 @@ export const costRows: readonly CostRow[] = [
     name: 'read 4 KiB, depth 1',
     pattern: 'randread',
     depth: 1,
-    share: 1 / 32,
+    share: 1 / 16,
     limit: 0.5,
   },
   {

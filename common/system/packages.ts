@@ -104,7 +104,7 @@ export async function installServerPackages(
   await installIsal(signal).catch(onOptionalFailure);
 }
 
-/** ISA-L speeds up checksums and erasure codes. Does nothing if it loads, or may not be installed. */
+/** ISA-L speeds up checksums and erasure codes. Skipped if it loads, or may not be installed. */
 export async function installIsal(signal?: AbortSignal): Promise<void> {
   if (mayInstall() && findIsalCrc32c() === undefined)
     await installPackages(packagesFor.erasure, signal);

@@ -24,6 +24,9 @@ export function fileBytesOf(state: BlobState): number {
   return state.slot === 0 ? 0 : blobHeaderBytes + state.length;
 }
 
+/** A synchronous reader keeps its key, and building the text would be a tenth of its read. */
+const keyTexts = new WeakMap<BlobKey, string>();
+
 export class BlobStates {
   readonly parts: BlobStatesParts;
   readonly pending = new InFlightMap<string, BlobChange>();
@@ -45,7 +48,7 @@ export class BlobStates {
 
   /** Without a lookup in the index, so undefined also for a blob that was not used lately. */
   cached(key: BlobKey): BlobState | undefined {
-    return this.cache.get(blobKeyText(key));
+    return this.cache.get(keyTexts.getOrInsertComputed(key, blobKeyText));
   }
 
   committed(key: BlobKey, name = blobKeyText(key)): BlobState | undefined {

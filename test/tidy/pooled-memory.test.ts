@@ -16,7 +16,6 @@ const checksummed = 'is lent only after a checksum of its bytes matched';
 /** How often a file takes bare memory, and what keeps its old data in the process. */
 const bare: Record<string, readonly [number, string]> = {
   'block-gateway/engine/cleaning/mover.ts': [1, 'the volume reader counts its bytes'],
-  'block-gateway/engine/log/batch-writer.ts': [1, 'is written to the local log'],
   'block-gateway/nbd/payload.ts': [2, 'is used once the whole payload has arrived'],
   'block-gateway/nbd/reply-writer.ts': [3, 'has canaries'],
   'block-gateway/nbd/transmission.ts': [1, 'is a whole copy of a payload'],

@@ -5,8 +5,8 @@ const planted: readonly Bug[] = [
   {
     name: 'a flush is acknowledged before its journal record is stored',
     file: 'block-gateway/engine/flusher.ts',
-    from: 'await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);',
-    to: 'blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence).catch(() => {});',
+    from: 'await append(false).catch(',
+    to: 'append(false).catch(() => {}).catch(',
   },
   {
     name: 'a flush joins a round that began before its write',
@@ -17,8 +17,8 @@ const planted: readonly Bug[] = [
   {
     name: 'a journal append is not fenced',
     file: 'block-gateway/engine/flusher.ts',
-    from: 'const fence = { scope: volumeId, epoch };',
-    to: "const fence = { scope: 'none', epoch };",
+    from: '{ scope: volumeId, epoch }',
+    to: "{ scope: 'none', epoch }",
   },
   {
     name: 'recovery reads the journal of one device',
@@ -65,8 +65,8 @@ const planted: readonly Bug[] = [
   {
     name: 'a fenced gateway keeps its clients',
     file: 'block-gateway/routing/member-writers.ts',
-    from: 'if (volume.isReplicated) for',
-    to: 'if (false) for',
+    from: 'for (const writer of resending) writer.cut();',
+    to: '',
   },
   {
     name: 'a volume stays behind after a live migration',
