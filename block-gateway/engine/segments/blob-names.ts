@@ -2,7 +2,7 @@
  * A volume's blob IDs are derived, so recovery can find segments and leftovers without a row for
  * each. They include the epoch, so two gateways never write the same blob.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { blobIdInSlice } from '#wire/slices';
 
 export interface SegmentId {
@@ -45,5 +45,5 @@ export function tailBlobId(volumeId: string, number: number, epoch: number, inde
 }
 
 function derived(name: string): string {
-  return createHash('sha256').update(`pileus volume blob 1: ${name}`).digest('hex').slice(0, 32);
+  return hash('sha256', `pileus volume blob 1: ${name}`).slice(0, 32);
 }
