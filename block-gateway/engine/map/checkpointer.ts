@@ -51,6 +51,8 @@ const segmentsBeforeCheckpoint = 4096;
 export const checkpointFactor = 8;
 /** A nearly empty segment counts as this share of a full one, for the reads that it costs. */
 const segmentShareMin = 1 / 128;
+/** Deletions that are sent together share a sync of the device's log. */
+const deletionsAtOnce = 32;
 
 export class Checkpointer implements SegmentListener {
   private readonly options: CheckpointerOptions;
@@ -274,10 +276,11 @@ export class Checkpointer implements SegmentListener {
   /** Deletes unreferenced blobs. The caller must be inside `pins.exclusive`. */
   async sweep(): Promise<void> {
     await this.deleteRetired();
-    const { context, state, pins, headWriter } = this.options;
+    const { state, pins, headWriter } = this.options;
     // Invariant: recovery starts at the head's checkpoint, so only deaths that it records count.
     const recorded = headWriter.now.checkpoint?.next ?? 1;
     assert(this.next <= recorded, 'the head names the checkpoint that a sweep relies on');
+    const batch: Segment[] = [];
     for (const segment of state.segments.all()) {
       const { death, number, readers, durable, liveSectors } = segment;
       // A segment that died after the stored checkpoint is still live in that checkpoint.
@@ -288,11 +291,22 @@ export class Checkpointer implements SegmentListener {
         // Invariant: pins protect a segment by the span between its number and its death.
         assert(number < death, 'a segment dies after it was written');
         if (pins.needsSegment(number, death)) continue;
-        await context.blobs.delete(segment.blobId);
       }
+      if (batch.push(segment) === deletionsAtOnce) await this.deleteAll(batch.splice(0));
+    }
+    await this.deleteAll(batch);
+  }
+
+  /** Fails only when all deletions have ended, so that none outlives `pins.exclusive`. */
+  private async deleteAll(segments: readonly Segment[]): Promise<void> {
+    const { context, state } = this.options;
+    const deletions = segments.map(async (segment) => {
+      if (segment.owner === undefined) await context.blobs.delete(segment.blobId);
       context.buffers.forget(segment);
       state.segments.remove(segment, (cacheId) => context.cache.drop(cacheId));
-    }
+    });
+    await Promise.allSettled(deletions);
+    await Promise.all(deletions);
   }
 
   private async deleteRetired(): Promise<void> {
