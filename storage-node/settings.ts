@@ -112,7 +112,8 @@ export const storageNodeSettings = declareSettings({
     default: mebibyte,
     min: 4096,
     max: 4 * mebibyte - 4096,
-    about: 'Minimum size of a blob that gets its own file. Smaller blobs are stored in the log.',
+    about:
+      'Minimum size of a blob that gets its own file. Smaller blobs are stored in the log, and so are those of volumes up to twice this size.',
   },
   directBytesMin: {
     type: 'integer',

@@ -98,3 +98,27 @@ test.each([false, true])('uploads stop at the reserve; hard disk: %s', async (is
   for (const writer of writers) await writer.abort();
   await device.close();
 });
+
+test.each([
+  { kib: 1030, isFenced: true, isInLog: true },
+  { kib: 2050, isFenced: true, isInLog: false },
+  { kib: 1030, isFenced: false, isInLog: false },
+])('a blob of $kib KiB (fenced: $isFenced) is in the log: $isInLog', async (row) => {
+  const device = await new SimulatedDevice().open(seededRandom(1), { ownFileBytesMin: 2 ** 20 });
+  const bytes = Buffer.alloc(row.kib * 1024, 'whole');
+  const options = row.isFenced ? { fence: { scope: 'volume', epoch: 1 } } : {};
+  const put = { id: 'a'.repeat(32), hash: 1 };
+  const streamed = { id: 'b'.repeat(32), hash: 1 };
+  await device.putBlob(put, [bytes], options);
+  const writer = await device.openBlob(streamed, { ...options, lengthHint: bytes.length });
+  await writer.append([bytes]);
+  await writer.commit();
+  for (const key of [put, streamed]) {
+    // The positions of blob files begin at 2^48.
+    expect(Number((await device.statBlob(key))?.position) < 2 ** 48).toBe(row.isInLog);
+    expect(
+      (await device.readBlob(key, 2 ** 20, 4096)).equals(bytes.subarray(2 ** 20, 2 ** 20 + 4096)),
+    ).toBe(true);
+  }
+  await device.close();
+});

@@ -24,7 +24,7 @@ import { blobKeyOf, blobKeyText, hashFloor } from '../../index/keys.ts';
 import type { Decided } from '../../index/lookups.ts';
 import { wholeBlocks } from '../../log/group-buffer.ts';
 import type { Log, LogPosition } from '../../log/log.ts';
-import { flagLost, type RecordFields, recordTypes } from '../../log/record.ts';
+import { flagLost, type RecordFields, recordBodyBytesMax, recordTypes } from '../../log/record.ts';
 import type { RecordHeads } from '../../log/record-heads.ts';
 import type { BlobChange, BlobStates } from '../blob-states.ts';
 import type { Committer } from '../committer.ts';
@@ -90,15 +90,22 @@ export class Blobs implements BlobSink {
 
   /** A new small blob joins a group right after its lookup, so a later deletion stays later. */
   put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
-    const { ownFileBytesMin, committer, blobStates } = this.options;
+    const { committer, blobStates } = this.options;
     const length = totalLength(chunks);
     const content = { length, table: sumsOf(key.id, chunks), chunks, slot: undefined };
     return this.decideWrite(key, options, () => {
-      if (length >= ownFileBytesMin) return this.putFile(key, content, options);
+      if (length >= this.fileBytesMin(options)) return this.putFile(key, content, options);
       if (blobStates.current(key) !== undefined) return this.name(key, content, options);
       committer.checkSpace();
       return this.appendContent(key, content);
     });
+  }
+
+  /** A volume's FLUSH waits for a fenced blob, and the log takes one sync where a file takes two. */
+  private fileBytesMin({ fence }: BlobWriteOptions): number {
+    const { ownFileBytesMin } = this.options;
+    if (fence === undefined) return ownFileBytesMin;
+    return Math.min(2 * ownFileBytesMin, recordBodyBytesMax - directBlockBytes);
   }
 
   /** No await after the fence check, so a later fence is logged after the blob. */
@@ -145,14 +152,14 @@ export class Blobs implements BlobSink {
   }
 
   async open(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
-    const { gatherBytes, ownFileBytesMin, direct, fences, blobStates } = this.options;
+    const { gatherBytes, direct, fences, blobStates } = this.options;
     const keysOf = () => fences.addKeys([], options.fence);
     await blobStates.parts.index.decide('client', keysOf, () => fences.check(options));
     const isHardDisk = this.options.isHardDisk();
     return new StreamedBlob(this, key, {
       options,
       gatherBytes,
-      ownFileBytesMin,
+      ownFileBytesMin: this.fileBytesMin(options),
       direct,
       isHardDisk,
       freeBytes: this.options.freeBytes,
