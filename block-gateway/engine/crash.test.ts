@@ -17,19 +17,28 @@ const sizeBytes = 160 * 1024;
 /**
  * Random sectors with frequent flushes, or repeated overwrites with ample memory. `crowded` is the
  * first on a nearly full cluster, where the cleaner empties segments instead of ordering ranges.
+ * `streaming` mostly continues its last write and flushes, which makes short segments.
  */
-type Habit = 'scattered' | 'crowded' | 'repeated';
+type Habit = 'scattered' | 'crowded' | 'repeated' | 'streaming';
 
 /** The kind of the first crash. Later ones are of either kind. */
 type End = 'power' | 'kill';
 
 const roomy = { ...smallSettings, segmentBuffersMax: 16, volumeSegmentsMax: 12 };
+const settingsOf = {
+  scattered: smallSettings,
+  crowded: smallSettings,
+  repeated: roomy,
+  streaming: { ...roomy, segmentBytes: 128 * 1024 },
+};
 
 /** The volume's writes, and how many of them were flushed and acknowledged. */
 class History {
   readonly latest = Buffer.alloc(sizeBytes);
   flushed = 0;
   acknowledged = 0;
+  /** Where a sequential write continues. */
+  cursor = 0;
   private readonly changes: ((state: Buffer) => void)[] = [];
 
   get length(): number {
@@ -90,6 +99,28 @@ async function step(
   return done;
 }
 
+async function flush(world: EngineFixture, volume: Volume, history: History): Promise<boolean> {
+  const goal = history.length;
+  const done = await settle(world, volume.flush());
+  if (done) history.flushed = goal;
+  return done;
+}
+
+async function stream(
+  world: EngineFixture,
+  volume: Volume,
+  history: History,
+  random: Random,
+): Promise<boolean> {
+  const data = Buffer.alloc((8 + random.below(112)) * 512, random.bytes(24));
+  const offset = history.cursor + data.length > sizeBytes ? 0 : history.cursor;
+  history.cursor = offset + data.length;
+  history.apply((state) => data.copy(state, offset));
+  if (!(await settle(world, volume.write(offset, data, 0, data.length)))) return false;
+  history.acknowledged = history.length;
+  return random.below(4) === 0 || flush(world, volume, history);
+}
+
 async function doSomething(
   world: EngineFixture,
   volume: Volume,
@@ -97,16 +128,12 @@ async function doSomething(
   random: Random,
   habit: Habit,
 ): Promise<boolean> {
+  if (habit === 'streaming' && random.below(3) > 0) return stream(world, volume, history, random);
   const repeated = habit === 'repeated';
   const sectors = repeated ? 8 : 1 + random.below(random.below(4) === 0 ? 48 : 10);
   const offset = repeated ? random.below(24) * 4096 : random.below(sizeBytes / 512 - sectors) * 512;
   const kind = random.below(repeated ? 60 : 16);
-  if (kind === 0 || kind === 5) {
-    const goal = history.length;
-    const done = await settle(world, volume.flush());
-    if (done) history.flushed = goal;
-    return done;
-  }
+  if (kind === 0 || kind === 5) return flush(world, volume, history);
   // The longer pause lets the cleaner find the volume quiet.
   if (kind === 1) return settle(world, world.clock.advance(random.below(2) === 0 ? 700 : 5000));
   if (kind <= 3) {
@@ -183,7 +210,7 @@ async function lives(
   habit: Habit,
   end: End,
 ): Promise<EngineFixture> {
-  const settings = habit === 'repeated' ? roomy : smallSettings;
+  const settings = settingsOf[habit];
   const random = seededRandom(seed);
   const chance = seededRandom(seed * 1000 + crashAt);
   const history = new History();
@@ -233,7 +260,7 @@ async function live2(
 }
 
 describe.each<End>(['power', 'kill'])('after a crash (%s)', (end) => {
-  it.each<Habit>(['scattered', 'crowded', 'repeated'])(
+  it.each<Habit>(['scattered', 'crowded', 'repeated', 'streaming'])(
     'a volume holds a prefix of its writes with all guaranteed ones, at any crash point: %s',
     async (habit) => {
       for (let seed = 1; seed <= 3; seed++) {

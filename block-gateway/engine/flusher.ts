@@ -1,7 +1,7 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
- *   1. Each unstored segment appends its new data to its journal as one batch, on a quorum.
- *   2. If a batch would fill half a segment, the segment is sealed and uploaded instead.
+ *   1. Long writes seal their segment. The round waits for its upload, and for all earlier ones.
+ *   2. Each later segment appends its new data to its journal as one batch, on a quorum.
  *   3. The requests that were waiting when the round started are completed.
  * If the journal cannot be written, the round seals the open segment and waits for its upload.
  */
@@ -72,9 +72,8 @@ export class Flusher implements SegmentListener {
     const goal = queue.writes;
     this.goal = goal;
     const { isRefusing } = this.options.context.storeSpace;
-    const newest = queue.unstored.at(-1);
-    if (!isRefusing && newest !== undefined && isCheaperToUpload(newest)) queue.seal();
-    else queue.freeze();
+    if (!isRefusing) queue.sealIfLong();
+    queue.freeze();
     queue.pace.unflushedFrom = queue.newest + 1;
     this.rounds++;
     const logged = await this.writeLog(isRefusing);
@@ -100,9 +99,10 @@ export class Flusher implements SegmentListener {
       ({ segment, isLogBroken, loggedEntries, entries }) =>
         !segment.durable && (isLogBroken || loggedEntries < entries.count),
     );
+    const uploaded = isFull ? -1 : dirty.findLastIndex(({ skipsJournal }) => skipsJournal);
     const outcomes = await Promise.allSettled(
-      dirty.map((pending) =>
-        !isFull && isCheaperToUpload(pending) ? this.uploaded(pending) : this.writeBatch(pending),
+      dirty.map((pending, at) =>
+        at <= uploaded ? this.uploaded(pending) : this.writeBatch(pending),
       ),
     );
     let complete = true;
@@ -236,9 +236,4 @@ export class Flusher implements SegmentListener {
       );
     });
   }
-}
-
-/** Journaled data is sent again with its segment. */
-function isCheaperToUpload({ usedBytes, loggedBytes, capacityBytes }: PendingSegment): boolean {
-  return usedBytes - loggedBytes > capacityBytes / 2;
 }

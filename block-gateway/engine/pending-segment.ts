@@ -7,7 +7,7 @@ import { findColdBlocks } from './segments/compression.ts';
 import { capacityOf } from './segments/segment-buffer.ts';
 import { type SegmentExtent, segmentHeaderBytes } from './segments/segment-format.ts';
 import type { Segment } from './segments/segments.ts';
-import { sectorBytes } from './units.ts';
+import { cacheBlockBytes, sectorBytes } from './units.ts';
 
 /** A write may add a timestamp entry as well as its own. */
 const spareEntries = 2;
@@ -42,12 +42,14 @@ export class PendingSegment {
   notedMs = 0;
   usedBytes: number;
   /** The writes that did not begin where the previous one ended. */
-  jumps = 0;
+  private jumps = 0;
   private nextSector: number | undefined;
   /** False if its moved data was only put in order, and is as likely to be read as any other. */
   mayBeCold = true;
   /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
   coldBlocks: readonly boolean[] = [];
+  /** A FLUSH has sealed it early, and waits for its upload (`segments/short-segments.ts`). */
+  isShort = false;
   /** The number of later segments in the same write group. */
   together = 0;
   logBatches = 0;
@@ -125,6 +127,20 @@ export class PendingSegment {
     if (segment.packed) this.coldBlocks = cold;
     segment.headerBytes = segmentHeaderBytes(entries.count, segment.packed ? usedBytes : 0);
     segment.dataBytes = usedBytes;
+  }
+
+  /** Whether it holds sequential or long writes. */
+  get isInOrder(): boolean {
+    return this.jumps * cacheBlockBytes <= this.usedBytes;
+  }
+
+  get isMostlyUnlogged(): boolean {
+    return this.usedBytes - this.loggedBytes > this.capacityBytes / 2;
+  }
+
+  /** Whether a FLUSH waits for its upload. Journaled data is sent again with its segment. */
+  get skipsJournal(): boolean {
+    return this.isShort || this.isMostlyUnlogged;
   }
 
   get extent(): SegmentExtent {

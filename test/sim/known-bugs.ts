@@ -313,6 +313,20 @@ export const bugs: readonly Bug[] = [
     to: 'memory: undefined,',
   },
   {
+    name: 'a FLUSH does not wait for the upload of a short segment',
+    only: 'volumes',
+    file: 'block-gateway/engine/flusher.ts',
+    from: 'at <= uploaded ? this.uploaded(pending) :',
+    to: 'pending.isShort ? true : at <= uploaded ? this.uploaded(pending) :',
+  },
+  {
+    name: 'a short segment that is stored counts as durable without the earlier ones',
+    only: 'volumes',
+    file: 'block-gateway/engine/segments/stored-mark.ts',
+    from: '(waiter) => waiter.number <= this.through);',
+    to: '(waiter) => waiter.number <= Math.max(number, this.through));',
+  },
+  {
     name: 'the cleaner moves data that was overwritten while it read',
     only: 'volumes',
     file: 'block-gateway/engine/cleaning/mover.ts',

@@ -51,6 +51,8 @@ export class Cleaner implements SegmentListener {
   private timer: Timer | undefined;
   private steppedMs: number;
   private restMs = 0;
+  /** The short segments stored since the last step. They wake it when they would fill one. */
+  private shortBytes = 0;
   private isCheckpointing = false;
   private checkpointedMs: number;
   private checkpointRetryMs = 0;
@@ -102,6 +104,11 @@ export class Cleaner implements SegmentListener {
   onStored(pending: PendingSegment): void {
     if (pending.segment.hasMovedData !== true)
       this.policy.noteWritten(pending.usedBytes, scatteredBytesOf(pending));
+    if (pending.isShort) {
+      if (this.shortBytes === 0) this.wakeLater();
+      this.shortBytes += pending.usedBytes;
+      if (this.shortBytes < this.options.context.settings.segmentBytes) return;
+    }
     // A step may be in a long read or pause, and the guest must not outrun it meanwhile.
     if (this.isPending) this.throttle(this.count());
     this.wake();
@@ -138,6 +145,7 @@ export class Cleaner implements SegmentListener {
     while (!this.isDue && !signal.aborted) await this.woken();
     if (signal.aborted) return 'idle';
     this.timer?.cancel();
+    this.shortBytes = 0;
     [this.isDue, this.restMs, this.steppedMs] = [false, 0, clock.monotonicMs()];
     try {
       await this.clean(signal);

@@ -13,6 +13,7 @@ import { assert, Failure, isFailure, reportFailure, reportSuccess } from '#commo
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
+import type { PendingSegment } from '../pending-segment.ts';
 import { rebase, runsFrom, withRunClosed } from '../points/history.ts';
 import { headNeeds, type PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
@@ -64,6 +65,8 @@ export class Checkpointer implements SegmentListener {
   bytes: number;
   /** The bytes of the sealed segments from `next` on. */
   private tailBytes = 0;
+  /** What the short segments since the last snapshot lack to be full, in segments. */
+  private shortfall = 0;
   /** Suppresses `onBorder` while `now` seals the segment that it will checkpoint. */
   private isBordering = false;
   count = 0;
@@ -94,13 +97,15 @@ export class Checkpointer implements SegmentListener {
   }
 
   /** Starts a checkpoint if enough was written since the last one. */
-  onBorder(sealed: Segment): void {
+  onBorder({ segment: sealed, isShort, usedBytes, capacityBytes }: PendingSegment): void {
     const { context, queue } = this.options;
     this.tailBytes += this.weightOf(sealed);
+    if (isShort) this.shortfall += 1 - usedBytes / capacityBytes;
     // A checkpoint that waits for a full cluster would block one that frees space.
     if (this.running !== undefined || this.isBordering || queue.isRefused) return;
     const fresh = sealed.number + 1 - this.next;
-    const dueness = Math.min(fresh / context.settings.checkpointSegments, this.worth());
+    const filled = (fresh - this.shortfall) / context.settings.checkpointSegments;
+    const dueness = Math.min(filled, this.worth());
     // A checkpoint ends in-place overwrites, so defer it while much data is in memory.
     const duenessMin = queue.behind > 2 * uploadWindow ? 4 : 1;
     if (dueness < duenessMin && !this.isTailLong(fresh)) return;
@@ -189,6 +194,7 @@ export class Checkpointer implements SegmentListener {
     // Invariant: a checkpoint is the state at a segment boundary, and so a prefix of the writes.
     assert(number === queue.newest, 'a checkpoint is taken before the next segment begins');
     queue.freeze();
+    this.shortfall = 0;
     const snapshot = { ...this.take(number + 1), storeThrough, tailBytes: this.tailBytes };
     // Invariant: the checkpoint maps nothing to a segment that will never be stored.
     for (const { number: own, durable, liveSectors } of state.segments.all())

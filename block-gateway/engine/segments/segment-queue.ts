@@ -19,7 +19,7 @@ import { sectorBytes } from '../units.ts';
 import { segmentBlobId } from './blob-names.ts';
 import type { BufferOwner } from './buffers.ts';
 import type { SegmentExtent } from './segment-format.ts';
-import type { Segment } from './segments.ts';
+import { isWorthSealing } from './short-segments.ts';
 import { fullGraceMs, storeFull } from './store-space.ts';
 import { StoredMark } from './stored-mark.ts';
 import { StreamPace } from './stream-pace.ts';
@@ -43,7 +43,7 @@ export interface SegmentListener {
   /** A segment may be ready for upload, or a request has begun to wait for one. */
   onReady?(): void;
   /** The segment was sealed, and the next one has not begun. */
-  onBorder?(sealed: Segment): void;
+  onBorder?(sealed: PendingSegment): void;
   onStored?(pending: PendingSegment): void;
   /** The cluster has rejected a segment for lack of space. */
   onFull?(): void;
@@ -269,6 +269,16 @@ export class SegmentQueue implements BufferOwner {
     this.freeze();
   }
 
+  /** Seals the open segment for a FLUSH, if its new data is better uploaded than journaled. */
+  sealIfLong(): void {
+    const { open } = this;
+    if (open === undefined) return;
+    const { state, context } = this.options;
+    const mayBeShort = !open.isMostlyUnlogged && open.segment.hasMovedData !== true;
+    open.isShort = mayBeShort && isWorthSealing(open, state.segments, context);
+    if (open.skipsJournal) this.sealOpen();
+  }
+
   /** Ends in-place overwrites of all data so far, so that it may be logged and uploaded. */
   freeze(): void {
     this.group.freeze(this.all);
@@ -293,7 +303,7 @@ export class SegmentQueue implements BufferOwner {
     this.sealed.push(open);
     this.notifyReady();
     if (this.failure !== undefined) return;
-    for (const listener of this.listeners) listener.onBorder?.(open.segment);
+    for (const listener of this.listeners) listener.onBorder?.(open);
   }
 
   private notifyReady(): void {

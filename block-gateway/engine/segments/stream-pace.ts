@@ -7,7 +7,6 @@ import { type EngineContext, uploadWindow } from '../context.ts';
 import type { ExtentLookup } from '../map/extent-map.ts';
 import type { PendingSegment } from '../pending-segment.ts';
 import type { VolumeState } from '../reading/reader.ts';
-import { cacheBlockBytes } from '../units.ts';
 import { type BufferOwner, busyPressure } from './buffers.ts';
 
 /** A stream waits this long at most. It then gets new buffers until a segment is stored. */
@@ -35,11 +34,9 @@ export class StreamPace {
     return this.isInOrder && !this.isRepeating;
   }
 
-  noteSealed({ segment, usedBytes, capacityBytes, jumps }: PendingSegment): void {
+  noteSealed({ segment, usedBytes, capacityBytes, isInOrder, isShort }: PendingSegment): void {
     this.isInOrder =
-      !segment.hasMovedData &&
-      usedBytes >= capacityBytes / 2 &&
-      jumps * cacheBlockBytes <= usedBytes;
+      !segment.hasMovedData && (isShort || usedBytes >= capacityBytes / 2) && isInOrder;
   }
 
   /** A write to `sector` needs the segment after `newest`. */

@@ -131,7 +131,8 @@ export class Uploader implements SegmentListener {
         reportSuccess(context.log, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;
         this.savedBytes += savedBytes;
-        if (queue.failure === undefined) this.restAfter(context.clock.monotonicMs() - beganMs);
+        if (queue.failure === undefined && !pending.isShort)
+          this.restAfter(context.clock.monotonicMs() - beganMs);
         queue.noteStored(pending);
         this.onReady();
         return;

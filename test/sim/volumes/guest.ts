@@ -145,6 +145,7 @@ export class Guest {
     const { random, time } = this.parts;
     if (time.monotonicMs() - this.flushedMs > this.flushMs) return await this.flush();
     const kind = random.below(20);
+    if (kind === 11 && this.flushMs < 5000) return await this.stream();
     const range = this.range();
     if (kind < 8) return await this.read(range);
     const unlock = this.volume.lock(range);
@@ -152,6 +153,20 @@ export class Guest {
     if (kind < 10) await this.zero(range, kind === 8 ? 'trim' : 'zeroes');
     else await this.write(range, kind === 10 && this.flushMs < 1000 ? commandFlag.fua : 0);
     unlock();
+  }
+
+  /** Long writes in order, each durable by itself, as from a client with write-through. */
+  private async stream(): Promise<void> {
+    const { random, volume } = this.parts;
+    const count = 24 + random.below(9);
+    await this.flush();
+    for (let at = 0, first = random.below(volume.sectors); at < burstLength; at++, first += count) {
+      const fits = this.isHere && first + count <= volume.sectors;
+      const unlock = fits ? volume.lock({ first, count }) : undefined;
+      if (unlock === undefined) return;
+      await this.write({ first, count }, commandFlag.fua);
+      unlock();
+    }
   }
 
   /** Most ranges are small, and half are in the hot spot. */
