@@ -32,6 +32,8 @@ export class Flusher implements SegmentListener {
   private safe = 0;
   /** The value that `safe` gets when the running round succeeds. */
   private goal = 0;
+  /** Ends the round's wait for an upload. */
+  private giveUp: (() => void) | undefined;
   rounds = 0;
 
   constructor(options: FlusherOptions) {
@@ -83,14 +85,18 @@ export class Flusher implements SegmentListener {
 
   /** Falls back to uploading. On a full cluster, journals what was to be uploaded. */
   private async drain(): Promise<void> {
-    const { queue } = this.options;
+    const { queue, context } = this.options;
+    if (context.storeSpace.isRefusing && (await this.journalAll())) return;
     try {
       await queue.drain();
     } catch (error) {
-      if (!isFailure(error, 'busy')) throw error;
-      queue.freeze();
-      if (!(await this.writeLog(true))) throw error;
+      if (!isFailure(error, 'busy') || !(await this.journalAll())) throw error;
     }
+  }
+
+  private journalAll(): Promise<boolean> {
+    this.options.queue.freeze();
+    return this.writeLog(true);
   }
 
   /** False if some data could not be logged. `isFull` journals long batches too. */
@@ -99,11 +105,11 @@ export class Flusher implements SegmentListener {
       ({ segment, isLogBroken, loggedEntries, entries }) =>
         !segment.durable && (isLogBroken || loggedEntries < entries.count),
     );
-    const uploaded = isFull ? -1 : dirty.findLastIndex(({ skipsJournal }) => skipsJournal);
+    const long = isFull ? undefined : dirty.findLast(({ skipsJournal }) => skipsJournal);
     const outcomes = await Promise.allSettled(
-      dirty.map((pending, at) =>
-        at <= uploaded ? this.uploaded(pending) : this.writeBatch(pending),
-      ),
+      dirty
+        .filter(({ segment }) => long === undefined || segment.number >= long.segment.number)
+        .map((pending) => (pending === long ? this.uploaded(pending) : this.writeBatch(pending))),
     );
     let complete = true;
     for (const outcome of outcomes) {
@@ -113,9 +119,16 @@ export class Flusher implements SegmentListener {
     return complete;
   }
 
-  private async uploaded({ segment }: PendingSegment): Promise<boolean> {
-    await this.options.queue.durable(segment.number);
-    return true;
+  /** Waits for all segments up to this one. False as soon as a full cluster rejects any. */
+  private uploaded({ segment }: PendingSegment): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.giveUp = () => resolve(false);
+      this.options.queue.durable(segment.number).then(() => resolve(true), reject);
+    });
+  }
+
+  onFull(): void {
+    this.giveUp?.();
   }
 
   private noteBroken(error: unknown): false {

@@ -313,14 +313,14 @@ export const bugs: readonly Bug[] = [
     to: 'memory: undefined,',
   },
   {
-    name: 'a FLUSH does not wait for the upload of a short segment',
+    name: 'a FLUSH of long writes does not wait for their upload',
     only: 'volumes',
     file: 'block-gateway/engine/flusher.ts',
-    from: 'at <= uploaded ? this.uploaded(pending) :',
-    to: 'pending.isShort ? true : at <= uploaded ? this.uploaded(pending) :',
+    from: 'this.giveUp = () => resolve(false);',
+    to: 'resolve(true);',
   },
   {
-    name: 'a short segment that is stored counts as durable without the earlier ones',
+    name: 'a stored segment counts as durable without the earlier ones',
     only: 'volumes',
     file: 'block-gateway/engine/segments/stored-mark.ts',
     from: '(waiter) => waiter.number <= this.through);',

@@ -123,6 +123,19 @@ test('on a full cluster a long write fails, and is flushed once there is space',
   expect(await byteAt(await afterPowerLoss(world), 0)).toBe(7);
 });
 
+test('a long write that a full cluster rejects goes to the journal without delay', async () => {
+  const { world, sent, writeThrough } = await opened();
+  const { blobs } = world.store;
+  const { put } = blobs;
+  const full = new Failure('busy', 'device-full', 'The device is full');
+  const isSegment = (options?: { readonly onReleased?: unknown }) => options?.onReleased;
+  blobs.put = (chunks, options) =>
+    isSegment(options) ? Promise.reject(full) : put(chunks, options);
+  await writeThrough(0, 128 * kib, 7);
+  expect(sent.records).toBe(1);
+  expect(await byteAt(await afterPowerLoss(world), 0)).toBe(7);
+});
+
 test('a replica that never answers does not let short segments use up the buffers', async () => {
   const { world, sent, writeThrough } = await opened();
   const { blobs } = world.store;
