@@ -30,7 +30,7 @@ export class Flusher implements SegmentListener {
   private next: Promise<void> | undefined;
   /** The value of `queue.writes` up to which all writes are durable. */
   private safe = 0;
-  /** The value that `safe` gets when the running round succeeds. */
+  /** The value that `safe` gets when the running round succeeds. Infinite until it is fixed. */
   private goal = 0;
   /** Ends the round's wait for an upload. */
   private giveUp: (() => void) | undefined;
@@ -43,7 +43,7 @@ export class Flusher implements SegmentListener {
 
   flush(): Promise<void> {
     if (this.safe === this.options.queue.writes) return Promise.resolve();
-    if (this.round !== undefined && this.goal === this.options.queue.writes) return this.round;
+    if (this.round !== undefined && this.goal >= this.options.queue.writes) return this.round;
     if (this.next !== undefined) return this.next;
     if (this.round === undefined) return this.start();
     // The running round started before some of the writes that this FLUSH must cover.
@@ -71,6 +71,9 @@ export class Flusher implements SegmentListener {
 
   private async run(): Promise<void> {
     const { queue } = this.options;
+    // The other requests of the same read from a socket join this round.
+    this.goal = Number.POSITIVE_INFINITY;
+    await undefined;
     const goal = queue.writes;
     this.goal = goal;
     const { isRefusing } = this.options.context.storeSpace;
