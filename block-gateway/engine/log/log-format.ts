@@ -57,6 +57,7 @@ export function encodeJournalRecord(batch: Batch): Buffer {
   return record;
 }
 
+/** `target` must be zero-filled. */
 function writeHeader(target: Buffer, batch: Batch): void {
   const count = batch.until - batch.from;
   target.writeUInt32LE(magic, 0);
@@ -78,7 +79,7 @@ function writeHeader(target: Buffer, batch: Batch): void {
     72,
   );
   batch.entries.encode(target, fixedBytes, batch.from, batch.until);
-  target.writeUInt32LE(headerCrc(target, crcAt), crcAt);
+  target.writeUInt32LE(crc32c(target), crcAt);
 }
 
 /** The logged part of a segment: its batches from the first up to the first gap. */
