@@ -42,8 +42,10 @@ export class PendingSegment {
   notedMs = 0;
   usedBytes: number;
   /** The writes that did not begin where the previous one ended. */
-  private jumps = 0;
-  private nextSector: number | undefined;
+  jumps = 0;
+  /** Where its first write began, and its last one ended. */
+  firstSector: number | undefined;
+  nextSector: number | undefined;
   /** False if its moved data was only put in order, and is as likely to be read as any other. */
   mayBeCold = true;
   /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
@@ -114,6 +116,7 @@ export class PendingSegment {
   /** Counts the data of a write that `add` has recorded. */
   fill(start: number, sectors: number): void {
     if (start !== (this.nextSector ?? start)) this.jumps++;
+    this.firstSector ??= start;
     this.nextSector = start + sectors;
     this.usedBytes += sectors * sectorBytes;
   }

@@ -11,10 +11,14 @@ const trimFactor = 4;
 /** In multiples of the live data: a whole lap, and the emptying after it. */
 const savingsMax = 1.25;
 
-type Written = Pick<PendingSegment, 'usedBytes' | 'jumps'>;
+type Written = Pick<PendingSegment, 'usedBytes' | 'jumps' | 'isShort' | 'firstSector'>;
 
-export const scatteredBytesOf = ({ usedBytes, jumps }: Written): number =>
-  Math.min(usedBytes, jumps > 1 ? (jumps + 1) * scatteredBytesMax : 0);
+/** A short segment may hold one write, so it is compared with the end of the previous segment. */
+export function scatteredBytesOf(written: Written, previousEnd: number | undefined): number {
+  const { usedBytes, jumps, isShort, firstSector } = written;
+  const isScattered = isShort ? jumps > 0 || firstSector !== previousEnd : jumps > 1;
+  return Math.min(usedBytes, isScattered ? (jumps + 1) * scatteredBytesMax : 0);
+}
 
 export class Budget {
   /** Negative after cleaning that could not wait. */

@@ -53,6 +53,8 @@ export class Cleaner implements SegmentListener {
   private restMs = 0;
   /** The short segments stored since the last step. They wake it when they would fill one. */
   private shortBytes = 0;
+  /** The sector after the guest's last stored write. */
+  private writtenUntil: number | undefined;
   private isCheckpointing = false;
   private checkpointedMs: number;
   private checkpointRetryMs = 0;
@@ -102,8 +104,10 @@ export class Cleaner implements SegmentListener {
   }
 
   onStored(pending: PendingSegment): void {
-    if (pending.segment.hasMovedData !== true)
-      this.policy.noteWritten(pending.usedBytes, scatteredBytesOf(pending));
+    if (pending.segment.hasMovedData !== true) {
+      this.policy.noteWritten(pending.usedBytes, scatteredBytesOf(pending, this.writtenUntil));
+      this.writtenUntil = pending.nextSector;
+    }
     if (pending.isShort) {
       if (this.shortBytes === 0) this.wakeLater();
       this.shortBytes += pending.usedBytes;

@@ -12,7 +12,8 @@ import { extraSegmentsMax, isWorthSealing } from './short-segments.ts';
 
 const kib = 1024;
 const segmentBytes = 2048 * kib;
-const settings = { ...smallSettings, segmentBytes, segmentBuffersMax: 16, volumeSegmentsMax: 16 };
+const roomy = { segmentBuffersMax: 16, volumeSegmentsMax: 16, reclaimDeadShare: 0.18 };
+const settings = { ...smallSettings, ...roomy, segmentBytes };
 
 async function opened(world = new EngineFixture({ settings })) {
   await world.addVolume(16 * segmentBytes);
@@ -78,6 +79,17 @@ test('a long write takes earlier journaled writes along, unless they are longer'
   expect(sent.records).toBe(10);
   const recovered = await afterPowerLoss(world);
   expect([await byteAt(recovered, 0), await byteAt(recovered, 3 * segmentBytes)]).toEqual([7, 9]);
+});
+
+test('the cleaner frees what long writes at random offsets have overwritten', async () => {
+  const { world, volume, writeThrough } = await opened();
+  const [piece, pieces] = [128 * kib, 128];
+  for (let at = 0; at < pieces; at++) await writeThrough(at * piece, piece);
+  await world.clock.advance(60_000);
+  expect(volume.stats().rewrittenBytes).toBe(0);
+  for (let at = 0; at < pieces; at++) await writeThrough(((at * 37) % pieces) * piece, piece / 2);
+  await world.clock.advance(600_000);
+  expect(volume.stats().storedBytes).toBeLessThan(1.35 * pieces * piece);
 });
 
 test('a flush waits for an earlier segment, without which recovery ignores the later one', async () => {
