@@ -101,7 +101,7 @@ export class Blobs implements BlobSink {
     });
   }
 
-  /** A volume's FLUSH waits for a fenced blob, and the log takes one sync where a file takes two. */
+  /** A volume's FLUSH waits for a fenced blob. The log takes one sync, and a file two. */
   private fileBytesMin({ fence }: BlobWriteOptions): number {
     const { ownFileBytesMin } = this.options;
     if (fence === undefined) return ownFileBytesMin;
