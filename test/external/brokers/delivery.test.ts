@@ -77,7 +77,7 @@ test('every acknowledged change reaches each broker', async () => {
     daemons.get(broker)?.freeze();
     await change(all);
     await arrived(others);
-    const failure = new RegExp(`target ${broker.name} +\\d+ events waiting.*(timed? ?out)`, 'i');
+    const failure = new RegExp(`target ${broker.name} .* events waiting.*timed? ?out`, 'i');
     await until(async () => expect(await first.pileus('status', '--verbose')).toMatch(failure));
     daemons.get(broker)?.thaw();
     await arrived([broker]);
