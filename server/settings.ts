@@ -63,7 +63,7 @@ const cloudSettings = declareSettings({
   },
   replicas: {
     type: 'integer',
-    default: 3,
+    default: 0,
     min: 0,
     max: 16,
     about:

@@ -136,7 +136,7 @@ export function upCommand(firstSettings?: string): Command {
         orVariable(
           new Option(
             '--replicas <n>',
-            'a fixed number of replicas, at the first start (default: the setting cloud.replicas, 3)',
+            'a fixed number of replicas, at the first start (default: one for each disk, up to three)',
           ).argParser(integerArgument(1, 16)),
           'PILEUS_REPLICAS',
         ),

@@ -40,7 +40,7 @@ test("MinIO's defaults apply without any variable, except for its password", () 
     variables: {
       PILEUS_HOST: fs.existsSync('/proc/net/if_inet6') ? '::' : '0.0.0.0',
       PILEUS_ONLY: 'storage',
-      PILEUS_REPLICAS: '1',
+      PILEUS_CLOUD_DEVICES: '1',
     },
     warnings: [expect.stringContaining('random password')],
   });
@@ -74,11 +74,11 @@ test('an existing cloud keeps its credentials and port base if no variable is se
   expect(warnings).toEqual([expect.stringContaining('stored root user')]);
 });
 
-test('a start keeps one copy on one drive until the ring exists', () => {
-  const replicasWith = (files: Record<string, string>) =>
-    started(root, {}, folderWith({ 'pileus.json': '{}', ...files })).variables.PILEUS_REPLICAS;
-  expect(replicasWith({})).toBe('1');
-  expect(replicasWith({ 'ring/': '', 'ring/map.json': '{}' })).toBeUndefined();
+test('a start asks for one device on one drive until the ring exists', () => {
+  const devicesWith = (files: Record<string, string>) =>
+    started(root, {}, folderWith({ 'pileus.json': '{}', ...files })).variables.PILEUS_CLOUD_DEVICES;
+  expect(devicesWith({})).toBe('1');
+  expect(devicesWith({ 'ring/': '', 'ring/map.json': '{}' })).toBeUndefined();
 });
 
 test('variables become settings, and each of the others is named', () => {
@@ -236,7 +236,7 @@ test('several drives become devices', () => {
     withCode('bad-arguments', '1 to 64 drives'),
   );
   const { devices, variables } = translateServer([join(scratch, 'd{1...4}')], {}, root);
-  expect([devices.length, variables.PILEUS_REPLICAS]).toEqual([4, '3']);
+  expect([devices.length, variables.PILEUS_REPLICAS]).toEqual([4, undefined]);
   expect(() => translateServer(['http://minio{1...4}/data'], {}, root)).toThrow(
     withCode('bad-arguments', 'pileus join'),
   );

@@ -66,7 +66,6 @@ export function translateServer(
     ...(isFirstStart && { PILEUS_PORT_BASE: portBase, PILEUS_ONLY: 'storage' }),
     // A first start may have been interrupted before it built the ring.
     ...(!fs.existsSync(join(drives.data, 'ring', 'map.json')) && {
-      PILEUS_REPLICAS: String(Math.min(3, drives.devices.length || 1)),
       PILEUS_CLOUD_DEVICES: env.PILEUS_REPLICAS ?? '1',
     }),
   };

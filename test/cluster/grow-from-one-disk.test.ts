@@ -21,7 +21,7 @@ import { SmallDisk } from './full-disk/small-disk.ts';
 import { MixedLoad } from './mixed-load.ts';
 
 const settings = JSON.stringify({
-  cloud: { replicas: 0, partPower: 6, waveMovesMax: 16, workers: 1, memberTimeoutMs: 60_000 },
+  cloud: { partPower: 6, waveMovesMax: 16, workers: 1, memberTimeoutMs: 60_000 },
   proxy: { httpWorkersMin: 0 },
   replicator: { settleMs: 50 },
 });

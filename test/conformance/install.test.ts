@@ -70,7 +70,7 @@ test('runs where npm installs it', async () => {
     });
   const settings = await pileus('settings', 'show');
   expect([settings.stderr, settings.code]).toEqual(['', 0]);
-  expect(settings.stdout).toContain('replicas: 3');
+  expect(settings.stdout).toContain('replicas: 0');
   expect((await pileus('test')).stderr).toContain('clone of the repository');
   expect(fs.readdirSync(program)).toEqual(before);
 });

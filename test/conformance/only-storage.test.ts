@@ -214,7 +214,7 @@ test('a storage-only cloud encrypts volumes, explains missing services, is resto
   ]);
   for (const { stderr } of [images, hosts]) expect(stderr).toMatch(remedy);
   expect(doctor.stdout).not.toMatch(/service|Unavailable/);
-  expect(up.stdout).toMatch(/All 3 replicas are on that disk, so 1 GiB takes 3 GiB/);
+  expect(up.stdout).toMatch(/A bad block destroys the object that it hits/);
   expect(all.stderr).toMatch(/runs with --only storage: stop it first/);
   expect((await command('status')).stdout).toMatch(
     /^backup: last made .* ago, to \/.* \(users, keys/m,
