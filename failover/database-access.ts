@@ -3,7 +3,6 @@
 import { Failure, type Undo } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import type { StateOptions } from '#core/state';
-import { hasDataDisks } from '#membership/disks/data-disks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ControllerMember } from '#membership/members/member-interfaces';
@@ -56,5 +55,6 @@ export function openSoleLog(
 ): Promise<SoleLog> {
   const { openSqlite, sqliteImages } = machine;
   const parts = { path: sqlitePathIn(folder), tables, secret: masterKeys, clock, random, log };
-  return SoleLog.open({ ...parts, openSqlite, sqliteImages, isWanted: () => hasDataDisks(folder) });
+  const isRestored = folder.files.existsSync(restoreMarkerPath(folder));
+  return SoleLog.open({ ...parts, openSqlite, sqliteImages, isRestored });
 }

@@ -10,7 +10,7 @@ export type { Migration, ModuleMigrations } from './migrations.ts';
 export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
 export type { CommitLog, Exclusively, LoggedStatement } from './sqlite/commit-log.ts';
-export { readLogPosition, replayLog } from './sqlite/logged-file.ts';
+export { checkLoggedFile, replayLog } from './sqlite/logged-file.ts';
 export {
   type AnyTransaction,
   isPostgres,

@@ -46,3 +46,46 @@ test('a file replaces a newer log, and an empty database never does', async () =
   await expect(world.startSole('first')).rejects.toThrow(withCode('no-quorum'));
   expect(await (await world.startSole('first')).ids()).toEqual(['apple']);
 });
+
+function zeroPage(path: string, offset: number) {
+  const file = fs.openSync(path, 'r+');
+  fs.writeSync(file, Buffer.alloc(4096), 0, 4096, offset);
+  fs.closeSync(file);
+}
+
+test('a start rebuilds a file in which any one page is zeroed, or which is empty', async () => {
+  let database = await world.startSole('first');
+  const ids = ['apple', 'p'.repeat(6000)];
+  for (const id of ids) await database.add(id);
+  await database.stop();
+  const { path } = database;
+  for (let offset = 0; offset <= fs.statSync(path).size; offset += 4096) {
+    if (offset < fs.statSync(path).size) zeroPage(path, offset);
+    else fs.truncateSync(path);
+    database = await world.startSole('first');
+    expect(await database.ids()).toEqual(ids);
+    await database.stop();
+  }
+});
+
+test('after a kill, a start restores the commits behind a damaged write-ahead log', async () => {
+  const first = await world.startSole('first');
+  await first.add('apple');
+  const killed = first.path.replace(/first$/, 'killed');
+  for (const suffix of ['', '-wal']) fs.copyFileSync(first.path + suffix, killed + suffix);
+  await first.stop();
+  zeroPage(`${killed}-wal`, fs.statSync(`${killed}-wal`).size - 4096);
+  expect(await (await world.startSole('killed')).ids()).toEqual(['apple']);
+});
+
+test('after a kill, a start keeps the commits that the log lacks', async () => {
+  const first = await world.startSole('first');
+  const put = vi.spyOn(world.tables, 'put').mockRejectedValue(away);
+  await first.add('apple');
+  await first.add('pear');
+  const killed = first.path.replace(/first$/, 'killed');
+  for (const suffix of ['', '-wal']) fs.copyFileSync(first.path + suffix, killed + suffix);
+  await first.stop();
+  put.mockRestore();
+  expect(await (await world.startSole('killed')).ids()).toEqual(['apple', 'pear']);
+});

@@ -1,7 +1,7 @@
 /**
- * The database log of a single machine, which outlasts its system disk. The file is authoritative:
+ * The database log of a single machine: the second copy of its database. The file is authoritative:
  * a commit that cannot be logged succeeds, since repairing the storage needs the control plane. A
- * new snapshot then replaces the log. The file is rebuilt only if it does not exist.
+ * new snapshot then replaces the log. A start rebuilds a file that is missing or damaged.
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
@@ -11,11 +11,10 @@ import { LogRows } from './log-rows.ts';
 import { RingLog } from './ring-log.ts';
 import { encodeEntry, type SqliteLogParts, sqliteCopy } from './sqlite-log.ts';
 
-export interface SoleLogParts extends Omit<SqliteLogParts, 'term' | 'isRestored'> {
-  /** Whether the storage has a disk apart from the file's. That can change at any time. */
-  isWanted(): boolean;
-}
+export type SoleLogParts = Omit<SqliteLogParts, 'term'>;
 
+/** The position of a file that has commits which the log lacks. It sorts after every other. */
+const unlogged = 'unlogged';
 const everyMs = 2_000;
 /** On full storage, each snapshot briefly uses up the devices' reserve. */
 const fullPauseMs = 120_000;
@@ -25,7 +24,8 @@ export class SoleLog implements CommitLog {
   private readonly rows: LogRows;
   private ringLog: RingLog | undefined;
   private exclusively: Exclusively = (work) => work();
-  private hasUnlogged = false;
+  /** A new file gets its table for the position with the first snapshot. */
+  private hasPosition = false;
   private notBeforeMs = 0;
   private cause: string | undefined;
 
@@ -37,10 +37,13 @@ export class SoleLog implements CommitLog {
   /** Call it before the file is opened. Fails rather than let an empty database replace the log. */
   static async open(parts: SoleLogParts): Promise<SoleLog> {
     const log = new SoleLog(parts);
-    if (!parts.isWanted()) return log;
     fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
-    if (fs.existsSync(parts.path)) await log.resume();
-    else if ((await log.rows.findHead())?.snapshot !== undefined) await log.attach();
+    // SQLite silently drops the commits behind a damaged part of its write-ahead log.
+    const mayBeBehind = fs.existsSync(`${parts.path}-wal`) && !parts.isRestored;
+    const position = await sqliteCopy(parts).position();
+    log.hasPosition = position !== undefined;
+    if (position !== undefined) await log.attempt(() => log.attach(position, { mayBeBehind }));
+    else if ((await log.rows.findHead())?.snapshot !== undefined) await log.attach(undefined);
     return log;
   }
 
@@ -51,7 +54,7 @@ export class SoleLog implements CommitLog {
   problems(): string[] {
     if (this.isCurrent || this.cause === undefined) return [];
     return [
-      `the data disks lack the latest changes of the database, and get them once the storage accepts writes. The cause was: ${this.cause}`,
+      `the second copy of the database lacks the latest changes, and gets them once the storage accepts writes. The cause was: ${this.cause}`,
     ];
   }
 
@@ -75,8 +78,7 @@ export class SoleLog implements CommitLog {
   }
 
   nextPosition(): string | undefined {
-    this.hasUnlogged ||= this.ringLog === undefined;
-    return this.ringLog?.nextPosition();
+    return this.ringLog?.nextPosition() ?? (this.hasPosition ? unlogged : undefined);
   }
 
   async append(position: string, statements: readonly LoggedStatement[]): Promise<void> {
@@ -84,7 +86,6 @@ export class SoleLog implements CommitLog {
       await this.ringLog?.append(position, encodeEntry(statements));
     } catch (error) {
       this.ringLog = undefined;
-      this.hasUnlogged = true;
       this.note(error);
     }
   }
@@ -94,20 +95,21 @@ export class SoleLog implements CommitLog {
   }
 
   private async resume(): Promise<void> {
-    if (this.isCurrent || !this.parts.isWanted()) return;
+    if (this.isCurrent) return;
     await this.attempt(async () => {
       // Writers do not wait for storage that is still away.
       await this.rows.findHead();
-      await this.exclusively(() => this.attach());
+      await this.exclusively(() => this.attach(unlogged));
     });
   }
 
-  private async attach(): Promise<void> {
+  /** Without a position, the file is rebuilt. An older file was put there on purpose. */
+  private async attach(position: string | undefined, { mayBeBehind = false } = {}): Promise<void> {
     const head = await this.rows.findHead();
-    const copy = sqliteCopy(this.parts);
-    const isRestored = this.hasUnlogged || (await copy.position()) !== head?.last;
+    const copy = { ...sqliteCopy(this.parts), position: async () => position };
+    const isRestored = position !== head?.last && !mayBeBehind;
     this.ringLog = await RingLog.open(this.rows, copy, { term: head?.term ?? 0, isRestored });
-    this.hasUnlogged = false;
+    this.hasPosition = true;
   }
 
   private async attempt(work: () => Promise<void>): Promise<void> {
@@ -120,7 +122,7 @@ export class SoleLog implements CommitLog {
     const { clock, log } = this.parts;
     if (error.code === 'device-full') this.notBeforeMs = clock.monotonicMs() + fullPauseMs;
     if (error.sentence !== this.cause)
-      log.warn({ err: error }, 'could not copy the database to the data disks; retrying');
+      log.warn({ err: error }, 'could not update the second copy of the database; retrying');
     this.cause = error.sentence;
   }
 }

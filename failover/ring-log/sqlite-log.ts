@@ -13,9 +13,9 @@ import {
 } from '#common';
 import {
   type CommitLog,
+  checkLoggedFile,
   type LoggedStatement,
   type OpenSqlite,
-  readLogPosition,
   replayLog,
 } from '#core/state';
 import { syncFolder } from '#membership/folder/data-folder';
@@ -89,7 +89,8 @@ export function sqliteCopy(
   return {
     position: async () => {
       try {
-        return fs.existsSync(path) ? await readLogPosition({ path, openSqlite }) : undefined;
+        const isEmpty = !fs.statSync(path, { throwIfNoEntry: false })?.size;
+        return isEmpty ? undefined : await checkLoggedFile({ path, openSqlite });
       } catch (error) {
         if (!isFailure(error, 'corrupt')) throw error;
         log.error({ err: error }, 'the database file is damaged');
@@ -100,7 +101,7 @@ export function sqliteCopy(
     snapshot: async (store) => {
       try {
         await sqliteImages.save({ from: path, to: draft }, store);
-        return await readLogPosition({ path: draft, openSqlite });
+        return await checkLoggedFile({ path: draft, openSqlite });
       } finally {
         removeSqlite(draft);
       }

@@ -55,7 +55,7 @@ export function loggedDatabases() {
     const path = join(folder, machine);
     const own = new Undo();
     opened.add(() => own.run());
-    const log = await SoleLog.open({ ...common, path, tables, secret, isWanted: () => true });
+    const log = await SoleLog.open({ ...common, path, tables, secret, isRestored: false });
     const database = await open(path, log, own);
     await log.start(own);
     return { ...database, log };

@@ -2,6 +2,9 @@
 import { Failure } from '#common';
 import type { StatementError } from './protocol.ts';
 
+export const damagedText =
+  'The SQLite database is damaged. A start rebuilds it from its second copy: run pileus down and pileus up. If that fails, restore a backup with pileus backup restore';
+
 const primaryOf = (extended: number): number => extended & 0xff;
 
 export function sqliteFailure(error: StatementError): Failure {
@@ -56,12 +59,7 @@ export function sqliteFailure(error: StatementError): Failure {
       );
     case 11: // SQLITE_CORRUPT
     case 26: // SQLITE_NOTADB
-      return new Failure(
-        'corrupt',
-        'state-corrupt',
-        'The SQLite database is damaged. Restore a backup with pileus backup restore',
-        options,
-      );
+      return new Failure('corrupt', 'state-corrupt', damagedText, options);
     default:
       return new Failure(
         'bug',

@@ -1,7 +1,9 @@
-/** Reads the log position of a closed, replicated SQLite file, and replays statements into it. */
+/** Checks a closed, replicated SQLite file, and replays statements into it. */
+import { open } from 'node:fs/promises';
 import { Failure } from '#common';
 import { type OpenSqlite, SqliteClient } from './client.ts';
 import { changesOf, isDataChange, type LoggedStatement, positionTable } from './commit-log.ts';
+import { damagedText } from './failures.ts';
 
 interface LoggedFile {
   readonly path: string;
@@ -25,12 +27,38 @@ async function withFile<T>(
   }
 }
 
-/** Empty for a file that was never replicated. */
-export const readLogPosition = (file: LoggedFile): Promise<string> =>
-  withFile(file, async (client) => {
-    const { rows } = await client.execute('read', `select position from ${positionTable}`, []);
-    return String(rows[0]?.position);
+/**
+ * Returns the position, which is empty for a file that was never replicated. Fails as `corrupt` if
+ * the file is damaged. SQLite's pages have no checksums, but its own check notices a zeroed page,
+ * except the last page of a long value.
+ */
+export async function checkLoggedFile(file: LoggedFile): Promise<string> {
+  const { position, pages } = await withFile(file, async (client) => {
+    const rowsOf = async (sql: string) => (await client.execute('read', sql, [])).rows;
+    const [{ quick_check: verdict } = {}] = await rowsOf(
+      'select * from pragma_quick_check limit 1',
+    );
+    if (verdict !== 'ok') throw damaged(file, String(verdict));
+    const [{ position } = {}] = await rowsOf(`select position from ${positionTable}`);
+    return { position, pages: await rowsOf(lastPagesOfValues) };
   });
+  // Closing has moved the pages of the write-ahead log into the file.
+  await using handle = await open(file.path);
+  for (const { pgoffset, pgsize } of pages) {
+    const page = Buffer.alloc(Number(pgsize));
+    await handle.read(page, { position: Number(pgoffset) });
+    if (!page.some(Boolean)) throw damaged(file, `the page at byte ${pgoffset} is empty`);
+  }
+  return String(position);
+}
+
+/** A shorter rest of a value could be zero by chance. */
+const lastPagesOfValues =
+  "select pgoffset, pgsize from dbstat where pagetype = 'overflow' and unused > 0 and payload >= 8";
+
+function damaged({ path }: LoggedFile, detail: string): Failure {
+  return new Failure('corrupt', 'state-corrupt', damagedText, { facts: { path, detail } });
+}
 
 /** Applies the statements and sets the position, in one transaction. */
 export const replayLog = (
