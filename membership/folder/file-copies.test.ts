@@ -73,3 +73,22 @@ test('a file that is written twice within one timestamp tick keeps its last cont
     fs.rmSync(root, { recursive: true });
   }
 });
+
+test('a file with a zeroed sector is restored, whatever its modification time', () => {
+  using root = fs.mkdtempDisposableSync(join(os.tmpdir(), 'pileus-kept-'));
+  const texts = { 'pileus.json': '{}\n', 'settings.yaml': '# a comment\n'.repeat(100) };
+  for (const [name, text] of Object.entries(texts)) {
+    fs.writeFileSync(join(root.path, name), text);
+    fs.utimesSync(join(root.path, name), 1_700_000_000, 1_700_000_000);
+  }
+  const folder = dataFolder(root.path);
+  scrubFiles(folder);
+  fs.writeFileSync(folder.path('pileus.json'), Buffer.alloc(4096));
+  fs.writeFileSync(
+    folder.path('settings.yaml'),
+    Buffer.from(texts['settings.yaml']).fill(0, 512, 1024),
+  );
+  expect(scrubFiles(folder)).toEqual(Object.keys(texts));
+  for (const [name, text] of Object.entries(texts))
+    expect(fs.readFileSync(folder.path(name), 'utf8')).toBe(text);
+});

@@ -1,7 +1,7 @@
 /**
  * Copies of the essential small files in `kept/`: the cluster file, the map, keys and device
- * identities. A file whose content changed while its modification time did not is corrupt, and is
- * restored from its copy.
+ * identities. A file is corrupt if its content changed while its modification time did not, or if a
+ * sector of it became zeroes. It is then restored from its copy.
  */
 
 import { dirname } from 'node:path';
@@ -16,6 +16,7 @@ import { isOutOfSpace } from './space-reserve.ts';
 
 const magic = 'pileus-kept 1';
 const fileBytesMax = 16 * 1024 * 1024;
+const sectorBytes = 512;
 const restoredMax = 20;
 const everyMs = 20_000;
 /** Modification times are coarse, so a new file can change again with the same time. */
@@ -97,6 +98,7 @@ function namesIn(folder: DataFolder): string[] {
   const files = [
     'pileus.json',
     'member-id',
+    ...entriesOf(folder.files, folder.root).filter((name) => /^(?!clouds\.).*\.yaml$/.test(name)),
     ...below('ring'),
     ...below('secrets'),
     ...below('replicator'),
@@ -112,11 +114,22 @@ function keepFile(folder: DataFolder, name: string, current: Version | undefined
   const copy = readCopy(folder, copyPath);
   const isSame = copy?.content.equals(current.content) === true;
   if (isSame && copy?.changed === current.changed) return false;
-  const isRotten = !isSame && copy?.changed === current.changed;
+  const isRotten =
+    !isSame && copy !== undefined && (copy.changed === current.changed || hasZeroedSector(current));
   if (isRotten) writePrivate(folder.files, path, copy.content);
   const now = isRotten ? readFile(folder, path) : current;
   if (now !== undefined && isSettled(folder, now)) writeCopy(folder, copyPath, now);
   return isRotten;
+}
+
+/** No file of the folder has such a sector. File systems leave them behind after a crash, too. */
+function hasZeroedSector({ content }: Version): boolean {
+  for (let at = 0; at < content.length; at += sectorBytes) {
+    const sector = content.subarray(at, at + sectorBytes);
+    // A compressed file can end with a few zeroes.
+    if ((at === 0 || sector.length > 8) && !sector.some(Boolean)) return true;
+  }
+  return false;
 }
 
 function isSettled(folder: DataFolder, { changed }: Version): boolean {
