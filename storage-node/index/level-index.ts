@@ -33,6 +33,8 @@ export interface LevelOptions {
   readonly site?: IndexLocator | undefined;
   /** Frees some space, since LevelDB writes when it opens. False if there is no more to free. */
   readonly freeSpace?: () => Promise<boolean>;
+  /** The store has the only replica of its data. */
+  readonly isAlone?: boolean;
 }
 
 /** Decides where the index of a store is kept, and which process runs LevelDB for it. */
@@ -108,6 +110,7 @@ export function levelIndex(disk: Disk, path: string, options: LevelOptions): Ind
         files: new LevelFiles(disk, folder),
         options: { path: folder, cacheBytes, writeBufferBytes, tablesMax, createIfMissing: true },
         site,
+        isAlone: options.isAlone,
         onDamage,
         freeSpace: options.freeSpace,
       });
@@ -125,6 +128,7 @@ interface LevelParts {
   readonly site: IndexLocator;
   readonly onDamage: (reason: string) => void;
   readonly freeSpace: LevelOptions['freeSpace'];
+  readonly isAlone: LevelOptions['isAlone'];
 }
 
 type EngineCall<T> = (engine: LevelEngine) => Promise<T>;
@@ -157,7 +161,7 @@ class LevelIndex implements IndexStore {
       const tables = await this.openEngine(options);
       if (manifest !== undefined) throw manifest.error;
       this.sizeBytes = bytesOfTables(tables);
-      await files.checkSome(tablesToCheckFirst(tables));
+      await files.checkSome(tablesToCheckFirst(tables, this.parts.isAlone));
     } catch (error) {
       await engine.close();
       const failure = indexFailure(error, options.path);

@@ -1,7 +1,9 @@
 /** Selects the LevelDB tables to verify at startup. The background check covers the others. */
 
 /** Enough for all of a small index. */
-const otherBytesMax = 8 * 1024 * 1024;
+const withPeersBytesMax = 8 * 1024 * 1024;
+/** No quorum masks a key that a single replica reports as missing. Takes a second on an SSD. */
+const aloneBytesMax = 1024 * 1024 * 1024;
 
 /**
  * Prefixes of the keys that startup relies on and that have no checksums of their own: checkpoint,
@@ -10,7 +12,8 @@ const otherBytesMax = 8 * 1024 * 1024;
 const startKeys = [...'cdefins'];
 
 /** Parses the property `leveldb.sstables`: one line per table, with number, size and keys. */
-export function tablesToCheckFirst(description: string): number[] {
+export function tablesToCheckFirst(description: string, isAlone = false): number[] {
+  const otherBytesMax = isAlone ? aloneBytesMax : withPeersBytesMax;
   const numbers: number[] = [];
   let otherBytes = 0;
   for (const line of description.split('\n')) {

@@ -198,6 +198,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       site: options.indexSite,
       tablesMax: settings.indexTablesMax,
       freeSpace: () => space.releaseBallast(),
+      isAlone: !options.hasPeers,
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(storage, {

@@ -24,6 +24,7 @@ import { type LogItem, walkLog } from '../log/walk-log.ts';
 import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
 import { effectsOf, type ReplayedRecord, type ReplayParts } from './replay.ts';
+import { isBodyIndexed } from './rows/row-entry.ts';
 import type { RowContent } from './rows/row-records.ts';
 
 /** The total is an estimate, since files are not opened in advance. */
@@ -89,9 +90,14 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
         options.onProgress({ doneBytes: log.sizeBytes - size + offset, totalBytes });
       const start = number === from.file ? Math.max(from.offset, logHeaderBytes) : logHeaderBytes;
       onOffset(Math.min(start, size));
-      end = (await isBegun(file)) ? start : 0;
+      const isHeaderWritten = await hasHeader(file);
       if (!isLast) end = size;
-      else if (end > 0) end = await endOfLast(options, file, { from: start, end: size }, group);
+      else if (size < logHeaderBytes) end = 0;
+      else {
+        end = await endOfLast(options, file, { from: start, end: size }, group);
+        // Records behind a blank header show that the header was damaged, not left unwritten.
+        if (end === logHeaderBytes && !isHeaderWritten) end = 0;
+      }
       const replayed = await replayFile(options, file, { from: start, end, group, onOffset });
       records += replayed.records;
       group = replayed.lastGroup;
@@ -112,7 +118,7 @@ function checkNotAborted({ signal }: RecoveryOptions): void {
   if (signal?.aborted === true) throw refusalOf('closed');
 }
 
-async function isBegun(file: LogFile): Promise<boolean> {
+async function hasHeader(file: LogFile): Promise<boolean> {
   const header = Buffer.alloc(logHeaderBytes);
   const got = await file.file.read(header, 0);
   checkLogHeader(header.subarray(0, got), file.file.path);
@@ -213,7 +219,13 @@ async function replayFile(
     if (head.type === recordTypes.blobFile && meta !== undefined)
       options.onSlot(decodeDescriptor(meta)?.slot ?? 0);
     // The walk reuses its memory.
-    batch.push({ head, meta: meta && Buffer.from(meta), bodyIsGood: body !== undefined, offset });
+    batch.push({
+      head,
+      meta: meta && Buffer.from(meta),
+      bodyIsGood: body !== undefined,
+      body: body && isBodyIndexed(head.table, body.length) ? Buffer.from(body) : undefined,
+      offset,
+    });
     records++;
     lastGroup = Math.max(lastGroup, head.group);
     const end = offset + head.length;

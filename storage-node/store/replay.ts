@@ -28,6 +28,8 @@ export interface ReplayedRecord {
   /** Undefined if it fails its checksum. */
   readonly meta: Buffer | undefined;
   readonly bodyIsGood: boolean;
+  /** Only a body that the index holds. */
+  readonly body?: Buffer | undefined;
 }
 
 const nothing = Buffer.alloc(0);
@@ -101,7 +103,7 @@ function acceptOf(registers: Registers, record: ReplayedRecord): Effect | undefi
 }
 
 function rowStateOf(record: ReplayedRecord): RowState {
-  const { head, meta, bodyIsGood } = record;
+  const { head, meta, body, bodyIsGood } = record;
   const metaIsLost = meta === undefined || (head.flags & flagMetaLost) !== 0;
   return {
     version: head.version,
@@ -114,7 +116,7 @@ function rowStateOf(record: ReplayedRecord): RowState {
     headBytes: head.headBytes,
     lost: metaIsLost || !bodyIsGood || (head.flags & flagLost) !== 0,
     meta: metaIsLost ? undefined : Buffer.from(meta),
-    body: undefined,
+    body: (head.flags & flagLost) === 0 ? body : undefined,
     file: 0,
     offset: 0,
   };

@@ -5,16 +5,45 @@
  */
 import { Buffer } from 'node:buffer';
 import { epochOf, inEpoch, type Row } from '#wire';
+import { rowKeyOf } from '../../index/keys.ts';
 import { finishMix, mix, mixText, murmur1, murmur2 } from '../../mixing.ts';
 import type { RowState } from './row-state.ts';
 
 /** Larger metadata stays only in the log, since LevelDB rewrites its values many times. */
 export const indexedMetaBytesMax = 4096;
+const settingsMetaBytesMax = 256 * 1024;
+const settingsBodyBytesMax = 16 * 1024;
+
+/**
+ * Rows of these tables are few, and each affects many objects or a whole volume. The index holds
+ * their whole content, so that the log and the index are two copies even on a single device.
+ */
+const settingsTables: ReadonlySet<string> = new Set([
+  'account',
+  'bucket-name',
+  'container',
+  'container-fence',
+  'container-shards',
+  'control-record',
+  'dialect-record',
+  'object-key',
+  'volume',
+  'volume-index',
+  'volume-pin',
+]);
+
+export const isBodyIndexed = (table: string, bodyLength: number): boolean =>
+  bodyLength > 0 && bodyLength <= settingsBodyBytesMax && settingsTables.has(table);
+
+const isMetaIndexed = (key: string, { length }: Buffer): boolean =>
+  length <= indexedMetaBytesMax ||
+  (length <= settingsMetaBytesMax && settingsTables.has(rowKeyOf(key).table));
 
 const flagDeleted = 1;
 const flagLost = 2;
 const flagMetaInLog = 4;
 const flagEpoch = 8;
+const flagBody = 16;
 
 const atTime = 4;
 const atCoordinator = 12;
@@ -31,7 +60,9 @@ const fixedBytes = 51;
 const epochBytes = 4;
 
 const seed = 0x2545f491;
-const scratch = Buffer.alloc(fixedBytes + epochBytes + indexedMetaBytesMax + 3);
+const scratch = Buffer.alloc(
+  fixedBytes + epochBytes + settingsMetaBytesMax + settingsBodyBytesMax + 3,
+);
 const scratchView = viewOf(scratch);
 
 function viewOf(bytes: Buffer): DataView {
@@ -52,8 +83,9 @@ function sumOf(keySum: number, view: DataView, start: number, end: number): numb
 }
 
 export function encodeRowState(key: string, state: RowState): string {
-  const { meta, version } = state;
-  const inLog = meta === undefined || meta.length > indexedMetaBytesMax;
+  const { meta, body, version } = state;
+  const inLog = meta === undefined || !isMetaIndexed(key, meta);
+  const hasBody = !inLog && body !== undefined && isBodyIndexed(rowKeyOf(key).table, body.length);
   const view = scratchView;
   view.setFloat64(atTime, version.timeUs, true);
   view.setUint32(atCoordinator, version.coordinator, true);
@@ -65,7 +97,8 @@ export function encodeRowState(key: string, state: RowState): string {
   view.setUint32(atMetaLength, state.metaLength, true);
   view.setUint32(atBodyLength, state.bodyLength, true);
   view.setUint16(atHeadBytes, state.headBytes, true);
-  const flags = (state.deleted ? flagDeleted : 0) | (state.lost ? flagLost : 0);
+  const flags =
+    (state.deleted ? flagDeleted : 0) | (state.lost ? flagLost : 0) | (hasBody ? flagBody : 0);
   const epoch = epochOf(version);
   view.setUint8(atFlags, flags | (inLog ? flagMetaInLog : 0) | (epoch > 0 ? flagEpoch : 0));
   let end = fixedBytes;
@@ -76,6 +109,10 @@ export function encodeRowState(key: string, state: RowState): string {
   if (!inLog) {
     scratch.set(meta, end);
     end += meta.length;
+  }
+  if (hasBody) {
+    scratch.set(body, end);
+    end += body.length;
   }
   for (; end % 3 !== 0; end++) scratch[end] = 0;
   view.setUint32(0, sumOf(sumOfKey(key), view, 0, end), true);
@@ -125,7 +162,7 @@ export class RowEntries {
       bodyLength: view.getUint32(start + atBodyLength, true),
       bodyCrc: view.getUint32(start + atBodyCrc, true),
       meta: this.metaAt(start),
-      body: undefined,
+      body: (flags & flagBody) === 0 ? undefined : this.bodyAt(start),
     };
   }
 
@@ -172,8 +209,17 @@ export class RowEntries {
 
   private metaAt(start: number): Buffer | undefined {
     if ((this.view.getUint8(start + atFlags) & flagMetaInLog) !== 0) return undefined;
-    const from = start + fixedBytes + (this.hasEpoch(start) ? epochBytes : 0);
+    const from = this.contentAt(start);
     return this.bytes.subarray(from, from + this.view.getUint32(start + atMetaLength, true));
+  }
+
+  private bodyAt(start: number): Buffer {
+    const from = this.contentAt(start) + this.view.getUint32(start + atMetaLength, true);
+    return this.bytes.subarray(from, from + this.view.getUint32(start + atBodyLength, true));
+  }
+
+  private contentAt(start: number): number {
+    return start + fixedBytes + (this.hasEpoch(start) ? epochBytes : 0);
   }
 }
 

@@ -15,7 +15,7 @@ export interface RowState {
   readonly lost: boolean;
   /** Undefined if it is stored only in the log. */
   readonly meta: Buffer | undefined;
-  /** Undefined unless cached. */
+  /** Undefined unless cached, or held by the index. */
   readonly body: Buffer | undefined;
   /** The position of the row's record, set when its group is durable. */
   file: number;

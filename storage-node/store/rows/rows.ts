@@ -42,6 +42,7 @@ import {
   type RegisterChange,
   type Registers,
 } from './registers.ts';
+import { isBodyIndexed } from './row-entry.ts';
 import { type RowContent, RowRecords, type RowRecordsOptions } from './row-records.ts';
 import { RowScans } from './row-scans.ts';
 import { type RowState, rowOf } from './row-state.ts';
@@ -54,6 +55,11 @@ export interface RowsOptions extends RowRecordsOptions {
 
 const nothing = Buffer.alloc(0);
 const noBody: readonly Buffer[] = [];
+
+/** Replaces the damaged parts of a log record by what the index holds. */
+function completed({ meta, body }: RowContent, row: RowState): RowContent {
+  return { meta: meta ?? row.meta, body: body ?? (row.bodyLength === 0 ? nothing : row.body) };
+}
 
 export class Rows {
   readonly records: RowRecords;
@@ -162,7 +168,8 @@ export class Rows {
     const { meta } = fields;
     // Cache only bodies that were read recently. Copy, as the buffer may be a view of a large one.
     const isCached =
-      before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
+      (before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax) ||
+      isBodyIndexed(at.key.table, body.length);
     return this.appendChange(at, fields, ({ headBytes, metaCrc, bodyCrc }) => {
       const row: RowState = {
         version,
@@ -260,14 +267,17 @@ export class Rows {
       const bodyAt = row.headBytes + row.metaLength;
       const stored = Buffer.allocUnsafe(bodyAt + row.bodyLength);
       const got = await file.file.read(stored, row.offset);
-      const meta = stored.subarray(row.headBytes, bodyAt);
-      const body = stored.subarray(bodyAt);
-      const good =
-        got === stored.length && matches(meta, row.metaCrc) && matches(body, row.bodyCrc);
-      if (!good) this.records.markLost(at, row);
-      if (!good || this.options.heads.holds(stored)) return good;
-      // The content is intact, but an index rebuild would not find it behind a corrupt header.
-      await this.copy(key, row, { meta, body });
+      const ifIntact = (part: Buffer, crc: number) =>
+        got === stored.length && matches(part, crc) ? part : undefined;
+      const content = {
+        meta: ifIntact(stored.subarray(row.headBytes, bodyAt), row.metaCrc),
+        body: ifIntact(stored.subarray(bodyAt), row.bodyCrc),
+      };
+      if (content.meta && content.body && this.options.heads.holds(stored)) return true;
+      const { meta, body } = completed(content, row);
+      // An index rebuild needs the whole record, with its header.
+      if (meta && body) await this.copy(key, row, { meta, body });
+      else this.records.markLost(at, row);
       return false;
     } finally {
       await this.options.log.unpin(file);
@@ -311,10 +321,10 @@ export class Rows {
     const { row, promise } = current;
     if (row === undefined || row.file !== position.file || row.offset !== position.offset)
       return undefined;
-    const lost = row.lost || content.meta === undefined || content.body === undefined;
-    const meta = content.meta ?? row.meta;
+    const { meta, body: intactBody } = completed(content, row);
+    const lost = row.lost || meta === undefined || intactBody === undefined;
     const written = meta ?? Buffer.alloc(row.metaLength);
-    const body = content.body ?? Buffer.alloc(row.bodyLength);
+    const body = intactBody ?? Buffer.alloc(row.bodyLength);
     const lostFlags = (lost ? flagLost : 0) | (meta === undefined ? flagMetaLost : 0);
     const fields: RecordFields = {
       type: recordTypes.accept,
