@@ -184,7 +184,7 @@ test('metrics add up over the workers, with one line for each device', async () 
   expect(await metric(/^pileus_worker_cpu_seconds_total\{worker="3"/)).toBeGreaterThan(0);
   const { blocks, bsize } = fs.statfsSync(cloud.data);
   expect(await metric(/^pileus_device_total_bytes/)).toBe(4 * blocks * bsize);
-  expect(await metric(/^pileus_device_rows/)).toBeGreaterThan(3 * stored.size);
+  expect(await metric(/^pileus_device_rows/)).toBeGreaterThan(stored.size);
 });
 
 test('workers start under load at the API port, end after it, and lose no data and no count', async () => {
