@@ -40,7 +40,8 @@ export class SoleLog implements CommitLog {
     fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
     // SQLite silently drops the commits behind a damaged part of its write-ahead log.
     const mayBeBehind = fs.existsSync(`${parts.path}-wal`) && !parts.isRestored;
-    const position = await sqliteCopy(parts).position();
+    const isEmpty = !fs.statSync(parts.path, { throwIfNoEntry: false })?.size;
+    const position = isEmpty ? undefined : await sqliteCopy(parts).position();
     log.hasPosition = position !== undefined;
     if (position !== undefined) await log.attempt(() => log.attach(position, { mayBeBehind }));
     else if ((await log.rows.findHead())?.snapshot !== undefined) await log.attach(undefined);

@@ -89,8 +89,7 @@ export function sqliteCopy(
   return {
     position: async () => {
       try {
-        const isEmpty = !fs.statSync(path, { throwIfNoEntry: false })?.size;
-        return isEmpty ? undefined : await checkLoggedFile({ path, openSqlite });
+        return fs.existsSync(path) ? await checkLoggedFile({ path, openSqlite }) : undefined;
       } catch (error) {
         if (!isFailure(error, 'corrupt')) throw error;
         log.error({ err: error }, 'the database file is damaged');
