@@ -4,7 +4,7 @@
  * sector of it became zeroes. It is then restored from its copy.
  */
 
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Clock } from '#common/clock';
 import { systemCodeOf } from '#common/failure';
@@ -27,33 +27,37 @@ interface Version {
   readonly content: Buffer;
 }
 
+interface Occasion {
+  /** No later scrub follows, so a file that has just changed is copied too, without its time. */
+  readonly isStopping?: boolean;
+}
+
 /** Restores corrupt files and copies changed ones. Returns the names of the restored files. */
-export function scrubFiles(folder: DataFolder): string[] {
+export function scrubFiles(folder: DataFolder, when: Occasion = {}): string[] {
   if (!isOurs(folder)) return [];
   const restored = namesIn(folder).filter((name) =>
-    keepFile(folder, name, readFile(folder, folder.path(name))),
+    keepFile(folder, name, readFile(folder, folder.path(name)), when),
   );
   if (restored.length > 0) noteRestored(folder, restored);
   return restored;
 }
 
-/** The same for the devices' identities. A disk that hangs or fails is skipped. */
-export async function scrubDeviceFiles(folder: DataFolder): Promise<string[]> {
+/** The same for the devices' identities and slices. A disk that hangs or fails is skipped. */
+export async function scrubDeviceFiles(folder: DataFolder, when: Occasion = {}): Promise<string[]> {
   if (!isOurs(folder)) return [];
   const restored: string[] = [];
   await Promise.all(
     entriesOf(folder.files, folder.path('devices')).map(async (device) => {
-      const name = `devices/${device}/device.json`;
-      const current = await unlessHung(
-        folder.path('devices', device),
-        () => readDeviceFile(folder, folder.path(name)),
-        folder.clock,
-      );
-      try {
-        if (keepFile(folder, name, current)) restored.push(name);
-      } catch (error) {
-        // The disk refuses the restored file. The device reports that, or its corrupt identity.
-        if (systemCodeOf(error) === undefined) throw error;
+      const path = folder.path('devices', device);
+      const files = await unlessHung(path, () => readDeviceFiles(folder, path), folder.clock);
+      for (const [file, current] of files ?? []) {
+        const name = `devices/${device}/${file}`;
+        try {
+          if (keepFile(folder, name, current, when)) restored.push(name);
+        } catch (error) {
+          // The disk refuses the restored file. The device reports that, or its corrupt identity.
+          if (systemCodeOf(error) === undefined) throw error;
+        }
       }
     }),
   );
@@ -80,7 +84,7 @@ export function restoredFiles(folder: DataFolder): string[] {
     : [];
 }
 
-export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger): RunningJob {
+export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger): Pick<RunningJob, 'stop'> {
   const step = async () => {
     // Once the page cache has dropped the file, reading it would wake a resting disk.
     const ofDevices = log.idleness?.isIdle === true ? [] : await scrubDeviceFiles(folder);
@@ -89,7 +93,14 @@ export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger)
     return 'idle' as const;
   };
   const pace = { restRatio: 0, idleMs: everyMs, isPoll: true };
-  return startJob({ name: 'kept-files', step }, { clock, log, ...pace });
+  const job = startJob({ name: 'kept-files', step }, { clock, log, ...pace });
+  return {
+    stop: async () => {
+      await job.stop();
+      scrubFiles(folder, { isStopping: true });
+      await scrubDeviceFiles(folder, { isStopping: true });
+    },
+  };
 }
 
 function namesIn(folder: DataFolder): string[] {
@@ -107,7 +118,7 @@ function namesIn(folder: DataFolder): string[] {
 }
 
 /** Returns true if the file was restored. */
-function keepFile(folder: DataFolder, name: string, current: Version | undefined): boolean {
+function keepFile(folder: DataFolder, name: string, current: Version | undefined, { isStopping = false }: Occasion): boolean {
   const path = folder.path(name);
   const copyPath = folder.path('kept', 'files', name);
   if (current === undefined) return false;
@@ -119,6 +130,7 @@ function keepFile(folder: DataFolder, name: string, current: Version | undefined
   if (isRotten) writePrivate(folder.files, path, copy.content);
   const now = isRotten ? readFile(folder, path) : current;
   if (now !== undefined && isSettled(folder, now)) writeCopy(folder, copyPath, now);
+  else if (now !== undefined && isStopping) writeCopy(folder, copyPath, { ...now, changed: '0' });
   return isRotten;
 }
 
@@ -152,6 +164,19 @@ function readFile(folder: DataFolder, path: string): Version | undefined {
   } finally {
     folder.files.closeSync(file);
   }
+}
+
+/** The stores of a device are numbered without gaps, and each has an identity. */
+async function readDeviceFiles(folder: DataFolder, device: string): Promise<Map<string, Version>> {
+  const files = new Map<string, Version>();
+  const add = async (name: string) => {
+    const version = await readDeviceFile(folder, join(device, name));
+    if (version !== undefined) files.set(name, version);
+    return version !== undefined;
+  };
+  await add('device.json');
+  if (await add('slices.json')) for (let store = 1; await add(`stores/${store}/device.json`); ) store++;
+  return files;
 }
 
 async function readDeviceFile(folder: DataFolder, path: string): Promise<Version | undefined> {
