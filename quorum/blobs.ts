@@ -67,6 +67,8 @@ export interface Blobs {
   raiseFence(fence: Fence): Promise<void>;
   readonly fenced: FencedBlobs;
   readonly classes?: BlobClasses | undefined;
+  /** The ring has one replica, so a bad block destroys the blob that it hits. */
+  readonly isSingleCopy?: boolean | undefined;
 }
 
 /** Reads a replica of this thread without waiting. It holds nothing, so it needs no closing. */

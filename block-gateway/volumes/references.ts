@@ -19,7 +19,8 @@ import type { Blobs, Referrers, Tables } from '#quorum';
 import { type Manifest, manifestsOf, type Run, type VolumeHead } from '../engine/head/head.ts';
 import { findHead } from '../engine/head/head-row.ts';
 import { strayWindow } from '../engine/log/recovery.ts';
-import { checkpointPartBytesMax, segmentBlobsOf } from '../engine/map/checkpoint-format.ts';
+import { segmentBlobsOf } from '../engine/map/checkpoint-format.ts';
+import { readPart } from '../engine/map/checkpoint-parts.ts';
 import { findPin, listPins } from '../engine/points/pin-rows.ts';
 import {
   checkpointBlobId,
@@ -27,9 +28,9 @@ import {
   type SegmentId,
   segmentBlobId,
   segmentOfRun,
+  spareBlobId,
   tailBlobId,
 } from '../engine/segments/blob-names.ts';
-import { readBlob } from '../engine/segments/segment-source.ts';
 
 type Visit = (blobId: string) => void;
 
@@ -156,7 +157,7 @@ async function walkCheckpoint(store: Storage, walk: Walk, manifest: Manifest): P
     const id = checkpointBlobId(volumeId, ref, part);
     // Deletion removes the parts last, in reverse order, and its retry removes the rest.
     if (walk.isGoing === true && (await store.blobs.stat(id)) === undefined) return;
-    const source = await readBlob(store.blobs, id, checkpointPartBytesMax);
+    const source = await readPart(store.blobs, id);
     for (const blobId of segmentBlobsOf(source, { volumeId, epoch, serial }, part))
       walk.found(blobId);
     await store.drain?.();
@@ -169,7 +170,11 @@ function nameParts(
   parts: number,
   found: Visit,
 ): void {
-  for (let part = 0; part < parts; part++) found(checkpointBlobId(volume, checkpoint, part));
+  for (let part = 0; part < parts; part++) {
+    const id = checkpointBlobId(volume, checkpoint, part);
+    found(id);
+    found(spareBlobId(id));
+  }
 }
 
 /** Recovery uploads some segments again under its own epoch, so all later epochs count. */

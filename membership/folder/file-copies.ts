@@ -84,7 +84,11 @@ export function restoredFiles(folder: DataFolder): string[] {
     : [];
 }
 
-export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger): Pick<RunningJob, 'stop'> {
+export function startFileScrubber(
+  folder: DataFolder,
+  clock: Clock,
+  log: Logger,
+): Pick<RunningJob, 'stop'> {
   const step = async () => {
     // Once the page cache has dropped the file, reading it would wake a resting disk.
     const ofDevices = log.idleness?.isIdle === true ? [] : await scrubDeviceFiles(folder);
@@ -118,7 +122,12 @@ function namesIn(folder: DataFolder): string[] {
 }
 
 /** Returns true if the file was restored. */
-function keepFile(folder: DataFolder, name: string, current: Version | undefined, { isStopping = false }: Occasion): boolean {
+function keepFile(
+  folder: DataFolder,
+  name: string,
+  current: Version | undefined,
+  { isStopping = false }: Occasion,
+): boolean {
   const path = folder.path(name);
   const copyPath = folder.path('kept', 'files', name);
   if (current === undefined) return false;
@@ -175,7 +184,8 @@ async function readDeviceFiles(folder: DataFolder, device: string): Promise<Map<
     return version !== undefined;
   };
   await add('device.json');
-  if (await add('slices.json')) for (let store = 1; await add(`stores/${store}/device.json`); ) store++;
+  if (await add('slices.json'))
+    for (let store = 1; await add(`stores/${store}/device.json`);) store++;
   return files;
 }
 

@@ -37,6 +37,10 @@ export class ReplicatedBlobs implements Blobs {
     this.fenced = new ReplicatedFencedBlobs(core, this.repair, this.classes);
   }
 
+  get isSingleCopy(): boolean {
+    return this.core.placement.primariesOf(0).length === 1;
+  }
+
   local(id: string): LocalReplica {
     return new LocalReplica(this.core, this.classes, id);
   }

@@ -16,6 +16,10 @@ export class PolicyBlobs implements Blobs {
     this.classes = replicated.classes;
   }
 
+  get isSingleCopy(): boolean | undefined {
+    return this.replicated.isSingleCopy;
+  }
+
   put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {
     return this.for(options).put(chunks, options);
   }

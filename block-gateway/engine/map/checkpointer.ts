@@ -27,6 +27,7 @@ import {
   encodeCheckpoint,
   type SegmentRow,
 } from './checkpoint-format.ts';
+import { deletePart, putPart } from './checkpoint-parts.ts';
 
 export interface CheckpointerOptions extends UploaderOptions {
   readonly state: VolumeState;
@@ -141,9 +142,11 @@ export class Checkpointer implements SegmentListener {
   }
 
   private paysAtClose(next: number): boolean {
-    const { state, headWriter } = this.options;
+    const { state, headWriter, context } = this.options;
     const { abandoned, retired } = headWriter.now;
     if (abandoned !== undefined || retired !== undefined) return true;
+    // Opening needs every later segment, and only the checkpoint has a spare copy.
+    if (context.blobs.isSingleCopy === true) return true;
     let deadBytes = 0;
     for (const { liveSectors, death, dataBytes } of state.segments.all())
       if (liveSectors === 0 && (death === 0 || death > this.next)) deadBytes += dataBytes;
@@ -249,7 +252,7 @@ export class Checkpointer implements SegmentListener {
     let bytes = 0;
     for (const chunks of encodeCheckpoint({ volumeId, epoch, serial }, snapshot)) {
       const id = checkpointBlobId(volumeId, { epoch, serial }, parts++);
-      await context.blobs.put(chunks, { id, fence: { scope: volumeId, epoch }, frees: true });
+      await putPart(context.blobs, chunks, { id, fence: { scope: volumeId, epoch }, frees: true });
       bytes += chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     }
     return { epoch, serial, parts, bytes, next: snapshot.next };
@@ -334,7 +337,7 @@ export async function deleteCheckpoint(
   checkpoint: CheckpointRef,
 ): Promise<void> {
   for (let part = checkpoint.parts - 1; part >= 0; part--)
-    await context.blobs.delete(checkpointBlobId(volumeId, checkpoint, part));
+    await deletePart(context.blobs, checkpointBlobId(volumeId, checkpoint, part));
 }
 
 const checkpointOf = (id: string) => ({ name: 'checkpoint', subject: `volume ${id}` });

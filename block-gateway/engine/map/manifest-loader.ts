@@ -7,10 +7,11 @@ import type { CheckpointRef, Manifest, Run } from '../head/head.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId, segmentBlobId, segmentOfRun } from '../segments/blob-names.ts';
 import type { SegmentHeader } from '../segments/segment-format.ts';
-import { findSegmentHeader, readBlob } from '../segments/segment-source.ts';
+import { findSegmentHeader } from '../segments/segment-source.ts';
 import { type Segment, SegmentTable } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
-import { checkpointPartBytesMax, decodeCheckpointPart, LiveTally } from './checkpoint-format.ts';
+import { decodeCheckpointPart, LiveTally } from './checkpoint-format.ts';
+import { readPart } from './checkpoint-parts.ts';
 import { holdsData, zeroEntry } from './entries.ts';
 import { ExtentMap } from './extent-map.ts';
 
@@ -70,10 +71,8 @@ export class ManifestLoader {
     const cipherOf = (owner: string) => ciphers.of(owner);
     const tally = new LiveTally(this.state.segments);
     const into = { ...this.state, sizeBytes, volumeId: own, cipherOf, tally };
-    const read = (part: number) => {
-      const id = checkpointBlobId(volumeId, checkpoint, part);
-      return readBlob(context.blobs, id, checkpointPartBytesMax);
-    };
+    const read = (part: number) =>
+      readPart(context.blobs, checkpointBlobId(volumeId, checkpoint, part));
     for (let part = 0; part < checkpoint.parts; part += partsAtOnce) {
       const parts = sequence(part, Math.min(part + partsAtOnce, checkpoint.parts));
       for (const [index, source] of (await Promise.all(parts.map(read))).entries())

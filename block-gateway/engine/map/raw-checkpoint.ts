@@ -5,6 +5,7 @@ import type { CheckpointRef } from '../head/head.ts';
 import { checkpointBlobId } from '../segments/blob-names.ts';
 import { roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
 import { encodeCheckpoint, type SegmentRow } from './checkpoint-format.ts';
+import { putPart } from './checkpoint-parts.ts';
 import { ExtentMap } from './extent-map.ts';
 
 export interface RawBlob {
@@ -69,5 +70,5 @@ export async function putCheckpoint(
 ): Promise<void> {
   const fence = { scope: volumeId, epoch: checkpoint.epoch };
   for (const [part, chunks] of parts.entries())
-    await blobs.put(chunks, { id: checkpointBlobId(volumeId, checkpoint, part), fence });
+    await putPart(blobs, chunks, { id: checkpointBlobId(volumeId, checkpoint, part), fence });
 }

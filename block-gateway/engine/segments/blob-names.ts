@@ -39,6 +39,9 @@ export function checkpointBlobId(
   return derived(`checkpoint/${volumeId}/${checkpoint.epoch}/${checkpoint.serial}/${part}`);
 }
 
+/** The second copy of a checkpoint's part, which exists only if the ring had one replica. */
+export const spareBlobId = (partId: string): string => derived(`spare/${partId}`);
+
 /** A batch of the write log that is stored on the storage nodes. */
 export function tailBlobId(volumeId: string, number: number, epoch: number, index: number): string {
   return derived(`tail/${volumeId}/${number}/${epoch}/${index}`);

@@ -22,14 +22,14 @@ import { changeThisHead, isDeleted, missingVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { strayWindow } from '../log/recovery.ts';
 import { deleteReplicatedLog } from '../log/replicated-log.ts';
-import { checkpointPartBytesMax, decodeCheckpointPart } from '../map/checkpoint-format.ts';
+import { decodeCheckpointPart } from '../map/checkpoint-format.ts';
+import { readPart } from '../map/checkpoint-parts.ts';
 import { deleteCheckpoint } from '../map/checkpointer.ts';
 import { dropState, newState, sequence } from '../map/manifest-loader.ts';
 import { withoutExpired } from '../points/history.ts';
 import { listPins, type Pin } from '../points/pin-rows.ts';
 import { headNeeds, never, PinSet } from '../points/pin-set.ts';
 import { checkpointBlobId, copyOf, segmentBlobId, segmentOfRun } from './blob-names.ts';
-import { readBlob } from './segment-source.ts';
 import type { Segment } from './segments.ts';
 
 type Incarnation = Pick<VolumeHead, 'id' | 'createdUs'>;
@@ -147,7 +147,7 @@ async function segmentsIn(
       // Parts are deleted last to first, after all segments, so no later part exists.
       if (!(await context.blobs.fenced.exists(id))) break;
       try {
-        const source = await readBlob(context.blobs, id, checkpointPartBytesMax);
+        const source = await readPart(context.blobs, id);
         decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
       } catch (error) {
         // Another attempt deleted it, or it is corrupt. The replicator reclaims the segments that

@@ -6,10 +6,16 @@ import { Ciphers } from '../../engine/ciphers.ts';
 import { uploadWindow } from '../../engine/context.ts';
 import type { Manifest, Run } from '../../engine/head/head.ts';
 import { strayWindow } from '../../engine/log/recovery.ts';
+import { repairPart } from '../../engine/map/checkpoint-parts.ts';
 import type { ExtentLookup } from '../../engine/map/extent-map.ts';
 import { ManifestLoader, sequence } from '../../engine/map/manifest-loader.ts';
 import type { VolumeState } from '../../engine/reading/reader.ts';
-import { checkpointBlobId, segmentBlobId, segmentOfRun } from '../../engine/segments/blob-names.ts';
+import {
+  checkpointBlobId,
+  segmentBlobId,
+  segmentOfRun,
+  spareBlobId,
+} from '../../engine/segments/blob-names.ts';
 import { CacheIds } from '../../engine/segments/segments.ts';
 import { sectorBytes } from '../../engine/units.ts';
 
@@ -44,6 +50,8 @@ export async function assessManifest(
     });
   const stored = await withStoredTail(volumeId, manifest, probe);
   await probeAll(mapBlobsOf(volumeId, stored));
+  for (const id of partsOf(volumeId, manifest))
+    if (await repairIfHalfLost(blobs, id, probe)) damaged.delete(id);
   if (![...damaged.values()].every((one) => one === 'degraded'))
     return { damaged, state: undefined };
   const state = await loadState(blobs, { volumeId, sizeBytes, manifest: stored });
@@ -96,14 +104,25 @@ export const worstOf = (damaged: Assessment['damaged']): BlobCondition['state'] 
   [...damaged.values()].reduce(worseState, 'intact');
 
 /** The blobs that opening reads. */
-function mapBlobsOf(own: string, { checkpoint, tail }: Manifest): string[] {
-  const parts = sequence(0, checkpoint?.parts ?? 0).flatMap((part) =>
-    checkpoint === undefined ? [] : checkpointBlobId(checkpoint.volume ?? own, checkpoint, part),
-  );
-  const segments = tail.flatMap((run) =>
+function mapBlobsOf(own: string, manifest: Manifest): string[] {
+  const segments = manifest.tail.flatMap((run) =>
     sequence(run.first, run.end ?? run.first).map((number) => blobOf(own, run, number)),
   );
-  return [...parts, ...segments];
+  return [...partsOf(own, manifest), ...segments];
+}
+
+const partsOf = (own: string, { checkpoint }: Manifest): string[] =>
+  sequence(0, checkpoint?.parts ?? 0).flatMap((part) =>
+    checkpoint === undefined ? [] : checkpointBlobId(checkpoint.volume ?? own, checkpoint, part),
+  );
+
+async function repairIfHalfLost(blobs: Blobs, id: string, probe: ProbeBlob): Promise<boolean> {
+  if (blobs.isSingleCopy !== true) return false;
+  const copies = await Promise.all([id, spareBlobId(id)].map(probe));
+  const isDamaged = copies.some(({ state, isFound }) => state === 'lost' && isFound);
+  if (!isDamaged || !copies.some(({ state }) => state === 'intact')) return false;
+  await repairPart(blobs, id);
+  return true;
 }
 
 /**

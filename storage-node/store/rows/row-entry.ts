@@ -28,6 +28,8 @@ const settingsTables: ReadonlySet<string> = new Set([
   'dialect-record',
   'object-key',
   'volume',
+  'volume-attach',
+  'volume-content',
   'volume-index',
   'volume-pin',
 ]);
