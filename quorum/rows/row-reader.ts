@@ -72,7 +72,12 @@ export class RowReader {
       send: (replica, whole) => readFrom(replica, key, body && whole),
       late: body ? giveBackBody : undefined,
     });
-    if (!first.enough) throw quorumFailure('read', first.failures);
+    if (!first.enough) {
+      const corrupt = first.failures.filter(({ error }) => isFailure(error, 'corrupt'));
+      // Without an intact replica, a retry cannot succeed.
+      const isLost = corrupt.length === primaries.length;
+      throw isLost ? corrupt[0]?.error : quorumFailure('read', first.failures);
+    }
     let seen = tally(first.answers, first.failures);
     if (seen.holders < majority && first.unused.length > 0)
       seen = await this.widen(key, seen, first.unused);
