@@ -1,0 +1,122 @@
+/**
+ * A stopped cloud on one disk gets zeroed blocks, at seeded places. Each round damages only one of
+ * the two copies of what is vital, but several files at once, which saves starts.
+ */
+// @covers failover/ring-log membership/folder storage-node/store block-gateway/engine/map
+// @slow
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { seededRandom } from '#common';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { launcher, run, TestCloud } from '../support/cloud.ts';
+import { LoopbackMember } from '../support/loopback-member.ts';
+import { amazonS3, readObject } from './amazon-sdk.ts';
+import { bytesOf, md5, mib, seed } from './test-data.ts';
+
+const blockBytes = 4096;
+const random = seededRandom(seed);
+const objects = Array.from({ length: 16 }, (_, at) => ({
+  Bucket: 'papers',
+  Key: `object-${at}`,
+  Body: bytesOf([100, 5000, 70_000, 2 * mib][at % 4] ?? 0),
+}));
+const TagSet = Array.from({ length: 40 }, (_, at) => ({ Key: `k${at}`, Value: 'v'.repeat(200) }));
+const volume = bytesOf(24 * mib);
+let cloud: TestCloud;
+let uri: string;
+const s3 = () => amazonS3(cloud.info.endpoints.s3, cloud.info.s3);
+const intact = () => `${cloud.data}-intact`;
+const copy = (from: string, to: string) => run('cp', ['-a', from, to]);
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('bad-blocks', '', ['--only', 'storage']);
+  await s3().createBucket({ Bucket: 'papers' });
+  await s3().putBucketTagging({ Bucket: 'papers', Tagging: { TagSet } });
+  for (const one of objects) await s3().putObject({ ...one, ServerSideEncryption: 'AES256' });
+  await cloud.pileus(['user', 'create', 'shop', '--s3']);
+  const machine = new LoopbackMember(cloud);
+  await machine.call('volume-create', { name: 'disk', size: volume.length });
+  ({ uri } = await machine.call('volume-export', { volume: 'disk' }));
+  await withNbd(uri, async (disk) => {
+    for (let at = 0; at < volume.length; at += mib)
+      await disk.write(at, volume.subarray(at, at + mib));
+    await disk.flush();
+  });
+  await cloud.down();
+  await copy(cloud.data, intact());
+});
+afterAll(() => cloud?.remove());
+
+/** `choose` gets a file's content, and returns an offset in the block to zero, or -1. */
+async function startDamaged(pattern: RegExp, choose: (content: Buffer) => number) {
+  await cloud.down();
+  fs.rmSync(cloud.data, { recursive: true });
+  await copy(intact(), cloud.data);
+  let count = 0;
+  for (const name of fs.readdirSync(cloud.data, { recursive: true, encoding: 'utf8' })) {
+    const path = join(cloud.data, name);
+    if (!pattern.test(name) || !fs.lstatSync(path).isFile()) continue;
+    const content = fs.readFileSync(path);
+    const from = Math.floor(choose(content) / blockBytes) * blockBytes;
+    if (from < 0) continue;
+    fs.writeFileSync(path, content.fill(0, from, Math.min(from + blockBytes, content.length)));
+    count++;
+  }
+  expect(count).toBeGreaterThan(0);
+  await cloud.restart();
+}
+
+const anywhere = (content: Buffer) => random.below(content.findLastIndex(Boolean) + 1 || 1);
+
+/** Returns the number of lost objects, and of lost MiB of the volume. */
+async function countLosses() {
+  expect(await cloud.pileus(['user', 'list'])).toContain('shop');
+  expect((await s3().getBucketTagging({ Bucket: 'papers' })).TagSet).toEqual(TagSet);
+  const { stdout } = await run(launcher, ['verify', '--deep', '--data', cloud.data]);
+  const named = objects.filter(({ Key }) => stdout.includes(`papers/${Key} `));
+  for (const { Bucket, Key, Body } of objects) {
+    const reading = readObject(s3(), { Bucket, Key });
+    if (named.some((one) => one.Key === Key)) await expect(reading).rejects.toThrow();
+    else expect(md5(await reading), Key).toBe(md5(Body));
+  }
+  let mebibytes = 0;
+  await withNbd(uri, async (disk) => {
+    for (let at = 0; at < volume.length; at += mib) {
+      const bytes = await disk.read(at, mib).catch(() => void mebibytes++);
+      if (bytes) expect(md5(bytes)).toBe(md5(volume.subarray(at, at + mib)));
+    }
+  });
+  expect(stdout.includes('lost: volume disk')).toBe(mebibytes > 0);
+  return { objects: named.length, mebibytes };
+}
+
+test('the database, the keys, the map and the indexes are repaired', async () => {
+  await startDamaged(/^(?!kept\/|devices\/)|^devices\/.*(\/index\/|\.json$)/, anywhere);
+  expect(await countLosses()).toEqual({ objects: 0, mebibytes: 0 });
+});
+
+test("the settings of a bucket and a volume's map have a second copy", async () => {
+  const isOriginal = (content: Buffer, at: number) => content.subarray(at - 64, at).some(Boolean);
+  await startDamaged(/^devices\/.*\.log$/, (content) => {
+    const map = content.indexOf('PVCK');
+    return map > 0 && isOriginal(content, map) ? map : content.indexOf('v'.repeat(200));
+  });
+  expect((await countLosses()).mebibytes).toBe(0);
+});
+
+test('a bad block of data loses only what it hit, and verify names that', async () => {
+  let isVolumeHit = false;
+  await startDamaged(/^kept\/|^devices\/(?!.*(index\/|\.json))/, (content) => {
+    // Two devices could otherwise lose both copies of the volume's map.
+    if (content.includes('PVCK')) return -1;
+    if (!content.includes('PVSG')) return anywhere(content);
+    if (isVolumeHit || content.length < 2 * mib) return -1;
+    isVolumeHit = true;
+    return mib;
+  });
+  const lost = await countLosses();
+  expect(lost.objects).toBeGreaterThan(0);
+  expect(lost.mebibytes).toBeGreaterThan(0);
+  expect(lost.mebibytes).toBeLessThan(volume.length / mib / 2);
+});
