@@ -51,6 +51,7 @@ import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { ShardedTables } from './shards/sharded-tables.ts';
 import { withStagedBody } from './stage-body.ts';
+import { ObjectTasks } from './tasks/object-tasks.ts';
 import { createUploads } from './uploads/uploads.ts';
 import { finishChanges } from './versions/change-versions.ts';
 import { DeletionGroups } from './versions/deletion-groups.ts';
@@ -205,6 +206,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     regions: context.regions,
     conversions: new Conversions(context, containers),
     restores: new Restores(context),
+    tasks: new ObjectTasks(context),
     backup: {
       exportSettings: (partitions) => exportSettings(context, partitions),
       importSettings: (lines) => importSettings(context, lines),

@@ -29,10 +29,12 @@ export {
   newBucketFields,
   publicAccessField,
   publicAccessFlags,
+  withoutBlockedGrants,
   withStrangersBlocked,
 } from './containers/public-access.ts';
 export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';
+export { encryptedMetadataField } from './encryption/encrypted-metadata.ts';
 export * from './encryption/key-store.ts';
 export * from './encryption/object-encryption.ts';
 export { retireVersions } from './encryption/retire-versions.ts';
@@ -56,6 +58,7 @@ export * from './replication/replication-service.ts';
 export type { ListedVersion } from './replication/version-copies.ts';
 export * from './resolve-content.ts';
 export type { RestoreChange, RestoreScope, Unrestorable } from './restore/plan-restore.ts';
+export { lastingFields } from './restore/reinstate-version.ts';
 export { countsOf, type RestoreTask } from './restore/restore-tasks.ts';
 export { listAll } from './rows/list-all.ts';
 export { ownerField } from './rows/owner.ts';
@@ -67,6 +70,9 @@ export * from './settings.ts';
 export type { ContainerShards, ShardState } from './shards/container-shards.ts';
 export type { StageBody, StagedBody } from './stage-body.ts';
 export * from './symlinks.ts';
+export { canClone } from './tasks/clone-object.ts';
+export * from './tasks/object-task.ts';
+export type { TaskTurn } from './tasks/object-tasks.ts';
 export { OrphanUploads } from './uploads/orphan-uploads.ts';
 export * from './uploads/stale-uploads.ts';
 export * from './uploads/upload-service.ts';

@@ -23,6 +23,7 @@ import type { Restores } from './restore/restores.ts';
 import type { BodyBlob } from './rows/blob-entries.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
 import type { StageBody, StagedBody } from './stage-body.ts';
+import type { ObjectTasks } from './tasks/object-tasks.ts';
 import type { UploadService } from './uploads/upload-service.ts';
 import type { WorkIndex } from './work-index.ts';
 
@@ -374,6 +375,7 @@ export interface ObjectService {
   readonly regions: RegionHooks;
   readonly conversions: Conversions;
   readonly restores: Restores;
+  readonly tasks: ObjectTasks;
   /** The rows of `backup/settings-rows.ts`, as lines. */
   readonly backup: {
     exportSettings(partitions: AsyncIterable<PartitionKey>): AsyncIterable<string>;

@@ -149,6 +149,34 @@ const walks: Readonly<Record<string, Walk>> = {
     countLeft: async (objects, container) =>
       (container.name === 'large' ? 2 : 1) - (await countObjects(objects, container)),
   },
+  'objects/tasks/object-tasks.ts': {
+    fill: putting(6),
+    begin: async (process, { account, name: bucket, id: containerId }) => {
+      const selection = [{ key: 'k', isFolder: true }];
+      await process.objects.tasks.start({
+        account,
+        bucket,
+        containerId,
+        action: 'delete',
+        selection,
+      });
+    },
+    cancel: async ({ tasks }) => {
+      for (const task of await tasks.list()) await tasks.stop(task);
+    },
+    // The S3 API supplies the pages. These only delete what they list.
+    work: ({ objects }) =>
+      objects.tasks.work(objects, async (_, task) => {
+        if (task.isStopping) return { ...task, state: 'stopped' };
+        const container = await objects.containers.open(task.account, task.bucket);
+        const range = { limit: 2, marker: task.cursor.key ?? '' };
+        const { entries, more } = await objects.containers.list(container, range);
+        for (const { name = '' } of entries) await objects.objects.delete({ container, name });
+        const cursor = { at: 0, key: entries.at(-1)?.name ?? '' };
+        return { ...task, cursor, state: more ? 'running' : 'done' };
+      }),
+    countLeft: countObjects,
+  },
   'proxy/swift/accounts/account-reaper.ts': {
     fill: putting(6),
     begin: async ({ objects, clock }) => {

@@ -6,6 +6,7 @@ import type { Arrival } from './admission/find-payer.ts';
 import type { BodyPace, Turn } from './admission/turn.ts';
 import type { Identity } from './authenticator.ts';
 import type { Deletion } from './request-log/blocks.ts';
+import type { Delegation } from './s3/context.ts';
 
 export interface ExchangeBody extends BodySource {
   /** `Content-Length`; undefined for a chunked body. */
@@ -43,6 +44,8 @@ export interface Exchange {
   /** The port at which the connection arrived. */
   readonly localPort?: number | undefined;
   readonly secure: boolean;
+  /** Only on the requests of a task, which the process makes itself. */
+  readonly delegation?: Delegation;
   /** Waits for the request's first turn, or fails `busy`. A further call names a new sender. */
   admit?(arrival: Arrival): Turn | Promise<Turn>;
   /** Keeps the connection from being closed for room. False if the tenant has too many. */

@@ -22,6 +22,7 @@ export {
 } from './admin/bucket-restores.ts';
 export { type BucketSettings, bucketSettings, type PublicBlock } from './admin/bucket-settings.ts';
 export { linkAdmin } from './admin/link-admin.ts';
+export { objectTaskAdmin, type TaskStatus } from './admin/object-tasks.ts';
 export * from './authenticator.ts';
 export type { Handler } from './exchange.ts';
 export { type RequestRecord, type RequestStream, requestStreams } from './request-log/blocks.ts';

@@ -20,7 +20,7 @@ import { s3AccessRules } from './access/caller.ts';
 import { type Admission, createAdmission } from './admission/admission.ts';
 import { cacheAuthenticator } from './auth-cache.ts';
 import type { Authenticator } from './authenticator.ts';
-import type { Handler, Reply } from './exchange.ts';
+import type { Ended, Handler, Reply } from './exchange.ts';
 import { type ListeningServer, listenHttp } from './http-server.ts';
 import { createPipeline } from './pipeline.ts';
 import { noteEnded } from './request-log/note-ended.ts';
@@ -194,7 +194,7 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     throw error;
   });
   const stopWork = isMainThread(options)
-    ? startS3Work({ ...options, settings, notifier, accounts })
+    ? startS3Work({ ...options, ...server.own, settings, notifier, accounts })
     : undefined;
   return {
     ...server,
@@ -229,10 +229,13 @@ interface Dialect {
   readonly create: (authenticator: Authenticator, sites: SiteOrigins) => Handler | Promise<Handler>;
 }
 
-async function openListener(
-  options: ObjectListenerOptions,
-  dialect: Dialect,
-): Promise<ListeningServer & { readonly admission: Admission }> {
+interface Listener extends ListeningServer {
+  readonly admission: Admission;
+  /** For the requests that the process makes itself. */
+  readonly own: { readonly handler: Handler; readonly ended: (ended: Ended) => void };
+}
+
+async function openListener(options: ObjectListenerOptions, dialect: Dialect): Promise<Listener> {
   const authenticator = cacheAuthenticator(options.authenticator, options.clock, options.settings);
   const { traffic, workers, address } = options;
   const { name, refuse } = dialect;
@@ -257,6 +260,7 @@ async function openListener(
   return {
     ...server,
     admission,
+    own: { handler, ended },
     close: async () => {
       await sites.close();
       await server.close();

@@ -25,6 +25,8 @@ export const controlRules: PolicyRules = {
   'bucket_restore:get': 'rule:admin_required or role:reader',
   'bucket_restore:start': 'rule:admin_required or role:member',
   'bucket_restore:cancel': 'rule:admin_required or role:member',
+  'object_task:list': 'rule:admin_required or role:reader',
+  'object_task:change': 'rule:admin_required or role:member',
   'credential:list': 'rule:admin_required or role:member',
   'credential:list_all': 'rule:admin_required',
   'share_link:create': 'rule:admin_required or role:member',

@@ -19,6 +19,7 @@ import { credentialRoutes } from './credentials.ts';
 import { controlFailures } from './failures.ts';
 import { journalRoutes } from './journal.ts';
 import { type MeParts, meRoutes } from './me.ts';
+import { objectTaskRoutes } from './object-tasks.ts';
 import { operationRoutes } from './operations.ts';
 import { controlRules } from './policies.ts';
 import { replicationRoutes } from './replication.ts';
@@ -59,6 +60,7 @@ export function controlRoutes(parts: ControlParts): Route<Caller>[] {
     ...replicationRoutes(call, parts.ask),
     bucketTrafficRoute(call),
     ...bucketRoutes(call),
+    ...objectTaskRoutes(call),
     ...credentialRoutes(call),
     ...tenantRoutes(call),
     ...searchRoutes(parts),

@@ -222,5 +222,6 @@ function quotaExceeded({ bucket }: Request, { policy }: Scope, { of, limit }: Ex
   const message =
     `The quota of ${owner}${policy ? ` in the storage policy ${policy}` : ''} is ${sizes[of](limit)}, and this write would exceed it. ` +
     'Delete objects, noncurrent versions or incomplete multipart uploads, or ask for a higher quota';
-  return objectFailure('quota-exceeded', message);
+  const facts = { of, limit, ...(policy === null && { bucket }) };
+  return objectFailure('quota-exceeded', message, { facts });
 }

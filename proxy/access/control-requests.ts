@@ -8,7 +8,7 @@ import { s3AccessRules } from './caller.ts';
 import type { AccessParts } from './explain/bucket-access.ts';
 
 /** The client's real request, as far as the conditions of policies can see it. */
-interface Requester {
+export interface Requester {
   readonly token: string;
   readonly address: string;
   readonly isSecure: boolean;

@@ -12,7 +12,8 @@ import type { OpenIdProvider } from './minio/openid-providers.ts';
 import type { Notifier } from './notify/notifier.ts';
 import type { TargetAdmin } from './notify/targets/target-admin.ts';
 import type { ForeignStores } from './replication/foreign-stores.ts';
-import type { S3Reply, S3Request } from './request/request.ts';
+import type { S3Address } from './request/address.ts';
+import type { Caller, S3Reply, S3Request } from './request/request.ts';
 import type { S3Settings } from './settings.ts';
 import type { AuthenticateOptions } from './sigv4/authenticate.ts';
 
@@ -63,3 +64,12 @@ export type Operation<Subject = Container> = (
   services: S3Services,
   subject: Subject,
 ) => Promise<S3Reply>;
+
+/** A request whose caller is known, and whose operation authorizes itself (`tasks/`). */
+export interface Delegation {
+  readonly caller: Caller;
+  readonly address: S3Address;
+  readonly query: ReadonlyMap<string, string>;
+  readonly operation: string;
+  readonly run: Dispatch;
+}

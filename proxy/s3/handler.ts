@@ -20,7 +20,7 @@ import { localDomains } from '../sites/site-urls.ts';
 import { directoryOf } from './access/check-principals.ts';
 import type { AccessLog } from './access-log.ts';
 import { auditEntryOf, mayBeAudited } from './audit.ts';
-import type { DispatchServices } from './context.ts';
+import type { Delegation, DispatchServices } from './context.ts';
 import { countOperations } from './count-operations.ts';
 import { website } from './dispatch/object-routes.ts';
 import type { Accounts } from './iam/accounts.ts';
@@ -270,7 +270,8 @@ interface Serving {
 }
 
 async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
-  const { method, url, prefix = '', rawHeaders } = exchange;
+  const { method, url, prefix = '', rawHeaders, delegation } = exchange;
+  if (delegation !== undefined) return await serveDelegated(exchange, serving, delegation);
   // Signatures cover the full path, but the bucket and key follow the prefix.
   const sent = readHead(method, `${prefix}${url}`, rawHeaders);
   const inside = prefix === '' ? sent : readHead(method, url, rawHeaders);
@@ -332,6 +333,22 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   const request = requestOf(exchange, serving, claims, form?.wire);
   serving.progress.request = request;
   return await operation.run(request, serving.services);
+}
+
+async function serveDelegated(exchange: Exchange, serving: Serving, delegation: Delegation) {
+  const { caller, address, query, operation, run } = delegation;
+  const { bucket, key } = address;
+  const { progress } = serving;
+  exchange.account = caller.account;
+  Object.assign(progress.trace, { caller, operation, bucket, object: key });
+  const arrival = { caller: caller.account, account: caller.account, bucket, hasKey: key !== '' };
+  const turn = (await exchange.admit?.(arrival)) ?? freeTurn;
+  const head = readHead(exchange.method, exchange.url, exchange.rawHeaders);
+  const unsigned = { payload: { kind: 'unsigned' }, signature: undefined } as const;
+  const claims = { head, query, bucket, key, caller, turn, ...unsigned };
+  progress.address = address;
+  progress.request = requestOf(exchange, serving, claims);
+  return await run(progress.request, serving.services);
 }
 
 async function findAdmin(

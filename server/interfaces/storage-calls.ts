@@ -24,6 +24,7 @@ import {
   linkAdmin,
   mayReadObject,
   type ObjectReader,
+  objectTaskAdmin,
   SiteSlots,
 } from '#proxy';
 import type { Code, Rows, Tables } from '#quorum';
@@ -70,6 +71,7 @@ export function objectCalls(
     settings: bucketSettings(service, { ...rules, records: service.records }),
     sites: methodsOf(new SiteSlots(service, rules.clock), ['ensure']),
     restores: bucketRestores(service, rules.clock),
+    tasks: objectTaskAdmin(service, rules.authenticator),
     iamUsers: iamUserAdmin({ ...rules, records: service.records, invalidations }),
     access: bucketAccess({ ...rules, objects: service }),
     links: linkAdmin({ ...rules, objects: service }),

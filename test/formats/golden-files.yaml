@@ -197,6 +197,9 @@ audit-outbox:
 site-ports:
   test: proxy/sites/site-slots.test.ts
   1: proxy/sites/golden/site-ports-1.json
+object-task:
+  test: proxy/s3/tasks/tasks.http.test.ts
+  1: objects/tasks/golden/object-task-1.json
 bucket-restore:
   test: objects/restore/restore-job.test.ts
   1: objects/restore/golden/restore-task-1.json

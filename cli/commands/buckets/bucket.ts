@@ -20,6 +20,7 @@ import { linkCommands } from './links.ts';
 import { type BucketInput, byName, commandOn, withInput } from './naming.ts';
 import { restoreCommands } from './restore.ts';
 import { renderShardCount, shardCommands } from './shards.ts';
+import { confirmDeletion, runTask, type TaskInput, taskCommands } from './tasks.ts';
 
 interface Input extends BucketInput, BucketOptions {
   readonly size?: number;
@@ -42,6 +43,7 @@ Examples:
   pileus bucket set photos --versioning on --expire-versions-days 30
   pileus bucket create site --website on     prints the site's address
   pileus bucket restore photos --at -1d      as it was yesterday, after a preview
+  pileus bucket rename photos new/ 2026/     continues on the server
   pileus bucket du photos                    shows what uses the space
   pileus user create ann --bucket photos     prints an S3 key for this bucket only`;
 
@@ -74,17 +76,28 @@ export function bucketCommand(): Command {
     'cancel-conversion',
     'stop converting the stored objects to an erasure code or a class of disks; new objects keep getting it',
   ).action(showing((input) => call(folderOf(input), 'bucket-conversion-cancel', named(input))));
-  const remove = ofBucket('delete', 'delete an empty bucket').action(
-    withInput(async (input: Input) => {
+  return groupCommand('bucket', summaries.bucket, [
+    ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
+    ...[...restoreCommands(), accessCommand(), publicCommand(), ...linkCommands()],
+    ...[...grantCommands(), cancel, deleteCommand(), importCommand(), ...shardCommands()],
+    ...taskCommands(),
+  ]).addHelpText('after', examples);
+}
+
+function deleteCommand(): Command {
+  const command = ofBucket('delete', 'delete a bucket, which must be empty without --with-objects')
+    .option('--with-objects', 'first delete its objects, their versions and unfinished uploads')
+    .option('--yes', 'with --with-objects: delete without asking');
+  return command.action(
+    withInput(async (input: TaskInput & { readonly withObjects?: true }) => {
+      if (input.withObjects) {
+        await confirmDeletion(command, input, `Delete bucket ${input.bucket} and all its objects?`);
+        return await runTask(input, { action: 'delete-bucket', selection: [] });
+      }
       const deleted = await call(folderOf(input), 'bucket-delete', named(input));
       print(input.json ? deleted : `Deleted bucket ${deleted.name} of project ${deleted.project}.`);
     }),
   );
-  return groupCommand('bucket', summaries.bucket, [
-    ...[listCommand(), createCommand(), show, setCommand(), duCommand(), quotaCommand()],
-    ...[...restoreCommands(), accessCommand(), publicCommand(), ...linkCommands()],
-    ...[...grantCommands(), cancel, remove, importCommand(), ...shardCommands()],
-  ]).addHelpText('after', examples);
 }
 
 interface ListOptions extends OutputOptions {

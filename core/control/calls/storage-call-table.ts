@@ -17,6 +17,7 @@ import type {
   PublicState,
   RestorePreview,
   RestoreStatus,
+  TaskStatus,
 } from '#proxy';
 
 import type { VerifyPage } from '#replicator/verify/index';
@@ -129,6 +130,17 @@ const restore = {
   mode: Type.Enum(['revert', 'undelete']),
   atMs: integer(0, 9e12),
 };
+const key = Type.String({ maxLength: 1_024 });
+const ofTask = { id: text(64), requester: optional(requester) };
+export const taskAction = Type.Enum(['copy', 'move', 'delete', 'delete-bucket']);
+export const taskTarget = Type.Object({ bucket: text(256), from: key, to: key });
+export const selectedMax = 1_000;
+const selected = Type.Object({
+  key,
+  isFolder: flag,
+  versionId: optional(text(1_024)),
+  etag: optional(text(128)),
+});
 const verifyCursor = Type.Object({
   position: optional(
     Type.Object({
@@ -210,6 +222,18 @@ export const storageCallTable = {
   'bucket-restore-start': takes({ ...restore, expected: optional(count) }).returns<RestoreStatus>(),
   'bucket-restore-show': takes(bucketFor).returns<RestoreStatus | null>(),
   'bucket-restore-cancel': takes(bucketFor).returns<RestoreStatus | null>(),
+  'bucket-task-start': takes({
+    ...bucketFor,
+    action: taskAction,
+    selection: Type.Array(selected, { maxItems: selectedMax }),
+    target: optional(taskTarget),
+    ageMs: optional(count),
+  }).returns<TaskStatus>(),
+  'bucket-task-list': takes({ project: optional(name), requester: optional(requester) }).returns<
+    TaskStatus[]
+  >(),
+  'bucket-task-stop': takes(ofTask).returns<TaskStatus>(),
+  'bucket-task-delete': takes(ofTask).returns<{ readonly id: string }>(),
   'bucket-public': takes({ ...bucketFor, access, keepLinks: flag }).returns<BucketDetails>(),
   'bucket-public-show': takes({
     ...bucketFor,

@@ -130,6 +130,7 @@ const shownDetails: Readonly<Record<string, Readonly<Record<string, string>>>> =
     number: 'PartNumber',
     etag: 'ETag',
   },
+  'quota-exceeded': { bucket: 'BucketName', of: 'QuotaUnit', limit: 'QuotaLimit' },
   'md5-mismatch': { expected: 'ExpectedDigest', got: 'CalculatedDigest' },
 };
 

@@ -3,6 +3,7 @@ import { Failure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { partial } from '#common/testing/partial';
 import { type Cursor, storageCallTable } from '#core/control/calls/storage-call-table';
+import { objectTaskAdmin } from '#proxy';
 import { accessCalls } from './access-calls.ts';
 import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
 
@@ -69,13 +70,23 @@ test('every call that takes a requester authorizes it before anything else', asy
   const objects = {
     buckets: {},
     restores: {},
+    tasks: objectTaskAdmin(partial({ containers: { open: async () => ({}) } }), {
+      validateToken: async () => Promise.reject(new Error('no token')),
+    }),
     containers: { open: async (account: string) => ({ account }) },
     authorize: async (_: object, operation: string) => Promise.reject(new Error(`no ${operation}`)),
   };
   const identity = { operator: { ...operator, find: async () => undefined } };
   const parts = partial<BucketCallParts>({ identity, objects, admin: {} });
   const calls = Object.entries({ ...bucketCalls(partial(parts), () => []), ...accessCalls(parts) });
-  const args = { project: 'a', container: 'b', mode: 'revert', requester: {} };
+  const args = {
+    project: 'a',
+    container: 'b',
+    mode: 'revert',
+    requester: {},
+    action: 'delete-bucket',
+    selection: [],
+  };
   const refusals: Record<string, string> = {};
   for (const [name, call] of Object.entries(storageCallTable)) {
     if (!JSON.stringify(call).includes('"requester"')) continue;

@@ -17,7 +17,14 @@ export interface BucketCallParts {
   readonly admin: { readonly project: string };
   readonly objects: Pick<
     ObjectStore,
-    'access' | 'authorize' | 'buckets' | 'containers' | 'iamUsers' | 'restores' | 'settings'
+    | 'access'
+    | 'authorize'
+    | 'buckets'
+    | 'containers'
+    | 'iamUsers'
+    | 'restores'
+    | 'settings'
+    | 'tasks'
   >;
   /** The projects and the buckets that one call reads. */
   readonly pageMax?: number;
@@ -95,7 +102,7 @@ export function bucketCalls(
       const bucket = await findBucket(parts, args);
       await buckets.delete(bucket).catch((cause: unknown) => {
         if (!isFailure(cause) || cause.code !== 'container-not-empty') throw cause;
-        const message = `Bucket ${bucket.container} is not empty. Delete its objects and their versions with an S3 or Swift client first`;
+        const message = `Bucket ${bucket.container} is not empty. To delete it with its objects and their versions, add --with-objects`;
         throw new Failure(cause.kind, cause.code, message, { cause });
       });
       return { name: bucket.container, ...ofProject(bucket.owner) };
@@ -108,6 +115,7 @@ export function bucketCalls(
         await buckets.setOptions(bucket, args);
       }),
     ...versionCalls(parts),
+    ...taskCalls(parts),
     'bucket-public': async (args) => {
       const bucket = await findAuthorized(parts, args, 'set-public');
       await buckets.setPublic(bucket, args);
@@ -162,6 +170,23 @@ function versionCalls(parts: BucketCallParts) {
       await restores.start(await findAuthorized(parts, args, args.mode), args, args.expected ?? 0),
     'bucket-restore-cancel': async (args) =>
       await restores.cancel(await findAuthorized(parts, args, 'cancel-restore')),
+  } satisfies Partial<Handlers>;
+}
+
+/** Each request of a task is authorized when it is made. */
+function taskCalls(parts: BucketCallParts) {
+  const { tasks } = parts.objects;
+  return {
+    'bucket-task-start': async (args) => await tasks.start(await findBucket(parts, args), args),
+    'bucket-task-list': async ({ requester, project }) => {
+      const owner = project && !requester && (await getOwner(parts.identity.operator, project));
+      return await tasks.list(requester, owner ? accountOf(owner.id) : undefined);
+    },
+    'bucket-task-stop': ({ requester, id }) => tasks.stop(requester, id),
+    'bucket-task-delete': async ({ requester, id }) => {
+      await tasks.forget(requester, id);
+      return { id };
+    },
   } satisfies Partial<Handlers>;
 }
 

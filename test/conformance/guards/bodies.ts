@@ -128,6 +128,9 @@ const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequ
   'POST /control/v1/buckets/:name/links': () => [
     { body: { object: 'a', expires_at: '2090-01-01T00:00:00Z' } },
   ],
+  'POST /control/v1/buckets/:name/tasks': () => [
+    { body: { action: 'delete', selection: [{ key: 'no-such-key' }] } },
+  ],
   'POST /control/v1/buckets/:name/restore': restore,
   'POST /control/v1/buckets/:name/restore/preview': restore,
   'POST /metric/v1/metric': (ids: Ids) => [

@@ -1,10 +1,11 @@
 /** The storage jobs that a machine in memory can run. Each returns when it has no work left. */
 import type { BackgroundWork } from '#common';
-import { importWorkKind, indexedContainers, staleUploadsWork } from '#objects';
+import { importWorkKind, indexedContainers, staleUploadsWork, withQuotas } from '#objects';
 import { inventoryWork } from '../../../proxy/s3/inventory/inventory-job.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/lifecycle-job.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
 import { replicationConsumer } from '../../../proxy/s3/replication/consumer.ts';
+import { taskWork } from '../../../proxy/s3/tasks/run-page.ts';
 import { reaperWork } from '../../../proxy/swift/accounts/account-reaper.ts';
 import { Expirer } from '../../../proxy/swift/objects/expirer.ts';
 import { Violation } from '../fixture/fixture.ts';
@@ -54,6 +55,13 @@ export const jobs = {
       objects,
       creating: (_, write) => write(),
       deleting: (_, remove) => remove(),
+    }),
+  ),
+  task: stepping((cloud) =>
+    taskWork({
+      ...partsOf(cloud),
+      objects: withQuotas(cloud.machine.objects),
+      handler: cloud.s3Handler,
     }),
   ),
   // The account has only the uploads of the operation.

@@ -77,9 +77,9 @@ export class MemoryCloud implements Cloud {
     return { ...parts, objects, authenticator, settings: settings.proxy, swift: settings.swift };
   }
 
-  s3(request: Request): Promise<Response> {
+  get s3Handler() {
     const { objects, parts } = this.machine;
-    const handler = this.once('s3', () =>
+    return this.once('s3', () =>
       createS3Handler({
         ...parts,
         objects: withQuotas(objects),
@@ -88,7 +88,10 @@ export class MemoryCloud implements Cloud {
         metrics: createMetrics(),
       }),
     );
-    return this.send(handler, request);
+  }
+
+  s3(request: Request): Promise<Response> {
+    return this.send(this.s3Handler, request);
   }
 
   swift(request: Request, account = this.account): Promise<Response> {

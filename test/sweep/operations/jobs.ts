@@ -22,7 +22,7 @@ const storesNothing = { exempt: 'It changes no object or volume.' };
 
 /** One entry for each job of the file. */
 export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: string })[]>> = {
-  'proxy/s3/background.ts': ['lifecycle', 'inventory', 'restore'],
+  'proxy/s3/background.ts': ['lifecycle', 'inventory', 'restore', 'task'],
   'proxy/swift/accounts/account-reaper.ts': ['reaper'],
   'proxy/swift/objects/expirer.ts': ['expiry'],
   'replicator/feed/lazy-replication.ts': ['replication'],

@@ -3,7 +3,7 @@
 import { accountOf } from '#proxy/authenticator';
 import type { CallName, CommandArguments } from '../../../core/control/calls/call-table.ts';
 import type { Cloud } from '../fixture/cloud.ts';
-import type { Subject } from '../fixture/kinds.ts';
+import { kinds, type Subject } from '../fixture/kinds.ts';
 import { s3, swift } from '../fixture/requests.ts';
 import { type Entry, type Operation, ofRegions, readsOnly } from './operation.ts';
 
@@ -60,6 +60,22 @@ const restoring = (mode: 'revert' | 'undelete'): Operation => ({
   prepare: (cloud, at) => damage(cloud, at, mode),
   act: (cloud, at, atMs) =>
     cloud.operator('bucket-restore-start', { ...bucketOf(at), prefix: '', mode, atMs: +atMs }),
+});
+
+/** A moved reference still needs other objects, and a manifest takes its segments along. */
+const selfContained = Object.entries(kinds).flatMap(([name, { has }]) =>
+  has.includes('object') && !/^(slo|dlo|symlink)$/.test(name) ? name : [],
+);
+
+const inTask = (action: 'copy' | 'move' | 'delete'): Operation => ({
+  on: action === 'copy' ? 'object' : selfContained,
+  changes: [...(action === 'copy' ? [] : ['object source']), 'object new'],
+  job: 'task',
+  act: (cloud, at) =>
+    cloud.operator('bucket-task-start', {
+      ...{ ...bucketOf(at), action, selection: [{ key: 'source' }] },
+      ...(action !== 'delete' && { target: { bucket: at.bucket, from: 'source', to: 'new' } }),
+    }),
 });
 
 const resharding = (name: 'container-split' | 'container-merge', shards: number): Operation => ({
@@ -165,6 +181,11 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
     act: (cloud, at) => cloud.operator('bucket-restore-cancel', bucketOf(at)),
     shows: async (cloud, at) => (await cloud.operator('bucket-restore-show', bucketOf(at)))?.state,
   }),
+  'bucket-task-start': {
+    variants: { copy: inTask('copy'), move: inTask('move'), delete: inTask('delete') },
+  },
+  'bucket-task-stop': { exempt: "It sets a flag in a task's row, and the job does the rest." },
+  'bucket-task-delete': { exempt: 'It deletes the row of a task that has ended.' },
   'container-split': resharding('container-split', 2),
   'container-merge': after(resharding('container-split', 2), resharding('container-merge', 1)),
   'import-start': {
@@ -214,7 +235,7 @@ export const operatorTable: Readonly<Partial<Record<CallName, Entry>>> = {
   ...Object.fromEntries(
     [
       'verify bucket-find bucket-list bucket-show bucket-folder-list bucket-traffic',
-      'bucket-public-show',
+      'bucket-public-show bucket-task-list',
       'bucket-restore-plan bucket-restore-show access-list access-show refusal-show',
       'quota-list quota-show container-show import-list import-show migration-status key-show',
       'master-key-show master-key-export',

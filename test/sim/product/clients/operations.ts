@@ -3,7 +3,7 @@ import { operations } from '../../../sweep/operations/table.ts';
 
 /** `Subjects` runs these as the sweep defines them. */
 const ofSubjects =
-  /^(s3|swift) |^operator (bucket|container|key)-|^job (lifecycle|replication|inventory|expiry)\b/;
+  /^(s3|swift) |^operator (bucket(?!-task)|container|key)-|^job (lifecycle|replication|inventory|expiry)\b/;
 
 export const subjectOperations = [...operations].filter(([name]) => ofSubjects.test(name));
 
@@ -60,6 +60,10 @@ export const exemptions: ReadonlyMap<string, string> = new Map([
   ...because(
     'A backup packs real files, and reaches its target by real HTTP.',
     ...[...operations.keys()].filter((name) => name.startsWith('backup ')),
+  ),
+  ...because(
+    'A task changes objects after its call has returned, and `Subjects` cannot tell when it has ended.',
+    ...[...operations.keys()].filter((name) => name.startsWith('operator bucket-task-')),
   ),
   ...because('It changes no sector.', 'volume change limits'),
 ]);

@@ -1,0 +1,62 @@
+/**
+ * Copies or moves one object of a task. Each step can be repeated after a crash:
+ *
+ * 1. Read the source. If it is gone, the move is complete, or a client has deleted it.
+ * 2. Write the copy with its mark, unless the key is taken. A copy with that mark is kept.
+ * 3. For a move, delete the source, unless a client has replaced it since step 1.
+ */
+import { isFailure } from '#common';
+import { isLocked, keepsLocks, type TaskItem } from '#objects';
+import { authorizeCopy } from './authorize-copy.ts';
+import { classify, isOwnCopy } from './copy-mark.ts';
+import { deleteCurrent } from './delete-item.ts';
+import { targetKey } from './selection.ts';
+import { conditionsFor, findInfo, hasChanged, type Outcome, type TaskPage } from './task-page.ts';
+import { writeCopy } from './write-copy.ts';
+
+export async function relocateItem(page: TaskPage, item: TaskItem): Promise<Outcome> {
+  const { task, source, destination, send } = page;
+  const key = targetKey(task, item.key);
+  const info = await findInfo(page, source, item.key);
+  if (info === undefined)
+    return await send(
+      { operation: 'HeadObject', container: source, key: item.key },
+      async (acting) => {
+        acting.need('s3:GetObject', source, { key: item.key });
+        return 'done' as const;
+      },
+    );
+  if (isOwnCopy(page, info)) return 'uncounted';
+  // The marker of a folder whose objects go to the top of the bucket needs no successor.
+  const needsCopy = key !== '' || info.size > 0;
+  const found = key === '' ? undefined : await findInfo(page, destination, key);
+  const present = found && classify(page, info, found);
+  if (task.isStopping && (present === undefined || present === 'other')) return 'uncounted';
+  const isMove = task.action === 'move';
+  const copying = send({ operation: 'CopyObject', container: destination, key }, async (acting) => {
+    authorizeCopy(page, info, acting);
+    if (hasChanged(page, item, info)) return 'SourceChanged';
+    if (present === 'other') return 'TargetExists';
+    if (isMove && isLocked(info, acting.request.clock) && !keepsLocks(destination.system))
+      return 'ObjectLocked';
+    if (present === 'copy' || !needsCopy) return 'done';
+    const conditions = found === undefined ? { ifNoneMatch: ['*'] } : conditionsFor(found);
+    const subject = { by: acting.request, container: destination, key };
+    await acting.services.notifier.creating(subject, 'ObjectCreated:Copy', () =>
+      writeCopy({ page, acting, info, conditions }),
+    );
+    return 'done';
+  });
+  const outcome = await copying.catch(async (error: unknown): Promise<Outcome> => {
+    if (!isFailure(error)) throw error;
+    if (error.code === 'condition-failed') {
+      // Another member may be at the same page.
+      const winner = await findInfo(page, destination, key);
+      return winner && classify(page, info, winner) === 'copy' ? 'done' : 'TargetExists';
+    }
+    const now = await findInfo(page, source, item.key);
+    if (now?.modifiedUs === info.modifiedUs) throw error;
+    return now === undefined ? 'done' : 'SourceChanged';
+  });
+  return isMove && outcome === 'done' ? await deleteCurrent(page, source, info) : outcome;
+}
