@@ -3,19 +3,29 @@
 import { signal } from '@preact/signals';
 import { sleep } from '../backoff.ts';
 
-/** An error with a message for the user, and the request ID for the cloud's log. */
+export type Facts = Readonly<Record<string, string | undefined>>;
+
+/** An error with a status, and the request ID for the cloud's log. */
 export class Problem extends Error {
   readonly status: number;
   readonly code: string;
+  /** `field` is the API's name of the value at fault. */
+  readonly facts: Facts;
   readonly requestId: string | undefined;
 
   constructor(
     message: string,
-    more: { readonly status: number; readonly code?: string; readonly requestId?: string },
+    more: {
+      readonly status: number;
+      readonly code?: string;
+      readonly facts?: Facts;
+      readonly requestId?: string;
+    },
   ) {
     super(message);
     this.status = more.status;
     this.code = more.code ?? '';
+    this.facts = more.facts ?? {};
     this.requestId = more.requestId;
   }
 }
@@ -242,6 +252,12 @@ export function problemOf(status: number, text: string, requestId: string | null
     return new Problem(message || `HTTP ${status}`, {
       ...more,
       code: markup?.querySelector('code')?.textContent ?? '',
+      facts: Object.fromEntries(
+        [...(markup?.querySelectorAll('error > *') ?? [])].map((one) => [
+          one.localName,
+          one.textContent,
+        ]),
+      ),
     });
   }
 }

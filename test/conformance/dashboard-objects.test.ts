@@ -79,47 +79,33 @@ test('a rename checks its whole destination first, and its names', async () => {
   expect(await keysIn('whole')).toEqual(['archive/file', 'b/2', 'c/1', 'c/2', 'c/3']);
 });
 
-test('a move that fails says what remains, and continues to the same destination', async () => {
-  await bucketWith('resumed', ['a/1', 'a/2', 'a/3']);
-  let isDown = true;
-  await person.page.route('**/resumed/a/2', (route) =>
-    isDown && route.request().method() === 'DELETE' ? refuse(route) : route.continue(),
-  );
-  await person.rowAction('a/', 'Rename');
-  await person.submit({ Name: 'b' }, 'No quorum');
-  await sees('Done: 1 of 3. Remaining: 2.');
-  expect(await dialog().getByLabel('Name', { exact: true }).isDisabled()).toBe(true);
-  await checkPage(person, 'failed rename');
-  isDown = false;
-  await person.button('Continue').click();
-  await dialog().waitFor({ state: 'detached' });
-  expect(await keysIn('resumed')).toEqual(['b/1', 'b/2', 'b/3']);
-});
-
-test('closing a running task asks, and a stopped one can be repeated', async () => {
+test('a rename goes on without its page, and a stopped one can be repeated', async () => {
   const { page } = person;
-  await bucketWith('stopped', ['a/1', 'a/2', 'a/3']);
-  const held = Promise.withResolvers<Route>();
-  await page.route('**/stopped/b/a/2', held.resolve, { times: 1 });
-  await person.rowAction('a/', 'Copy');
-  await person.field('Destination folder').fill('b');
+  const names = Array.from({ length: 300 }, (_, at) => String(100 + at));
+  await bucketWith(
+    'slow',
+    names.map((name) => `a/${name}`),
+  );
+  await cloud.pileus(['quota', 'set', 'admin', '--bucket', 'slow', '--requests', '5']);
+  await person.rowAction('a/', 'Rename');
+  await person.field('Name').fill('b');
   await dialog().locator('[type=submit]').click();
-  const route = await held.promise;
-  for (let presses = 0; presses < 3; presses++) await page.keyboard.press('Escape');
-  await sees('The task is not finished');
-  await checkPage(person, 'stopping a task');
-  await person.button('Do not stop').click();
-  await page.goBack();
-  await sees('Done: 1 of 3');
-  await page.goForward();
-  await person.button('Cancel').click();
+  await sees(/Done: \d+ of 300/);
+  await checkPage(person, 'running task');
+  await page.reload();
+  await page
+    .getByRole('list', { name: 'Tasks' })
+    .getByText(/Done: \d+ of 300/)
+    .waitFor();
   await person.button('Stop').click();
-  await route.continue();
-  await person.settled();
-  expect((await keysIn('stopped')).slice(3)).toEqual(['b/a/1', 'b/a/2']);
-  await person.rowAction('a/', 'Copy');
-  await person.submit({ 'Destination folder': 'b' });
-  expect((await keysIn('stopped')).slice(3)).toEqual(['b/a/1', 'b/a/2', 'b/a/3']);
+  await cloud.pileus(['quota', 'set', 'admin', '--bucket', 'slow', '--requests', 'none']);
+  await sees('Stopped. Repeat');
+  await checkPage(person, 'stopped task');
+  expect((await keysIn('slow')).map((key) => key?.slice(2)).sort()).toEqual(names);
+  await person.rowAction('a/', 'Rename');
+  await person.submit({ Name: 'b' });
+  expect(await keysIn('slow')).toEqual(names.map((name) => `b/${name}`));
+  await page.getByRole('list', { name: 'Tasks' }).waitFor({ state: 'detached' });
 });
 
 test('a selection survives paging, and can mean everything that matches', async () => {
@@ -160,21 +146,11 @@ test('deleting a folder spares what was written after its count', async () => {
     .waitFor();
   for (const key of ['2', '4%07', 'new']) await put(s3, `/busy/a/${key}`, 'the only copy');
   await person.submit();
-  await sees('a/2 and 2 more were written meanwhile');
+  await sees('Left in place: 3');
+  await sees('a/2: It was written meanwhile');
+  await checkPage(person, 'task that left objects');
+  await person.button('Dismiss').click();
   expect(await keysIn('busy')).toEqual(['a/2', expect.stringMatching(/^a\/4/), 'a/new']);
-});
-
-test('a move ends, and names what another client wrote to its source', async () => {
-  await bucketWith('written', ['a/1', 'a/2']);
-  await person.page.route('**/written/a/1', async (route) => {
-    if (route.request().method() === 'DELETE')
-      for (const key of ['1', 'new']) await put(s3, `/written/a/${key}`, 'the only copy');
-    await route.continue();
-  });
-  await person.rowAction('a/', 'Rename');
-  await person.submit({ Name: 'b' });
-  await sees('a/1 and 1 more were written meanwhile');
-  expect(await keysIn('written')).toEqual(['a/1', 'a/new', 'b/1', 'b/2']);
 });
 
 test('a null version is deleted only if it is still the one shown', async () => {
@@ -187,7 +163,8 @@ test('a null version is deleted only if it is still the one shown', async () => 
   await person.page.locator('.toolbar').getByRole('button', { name: 'Delete' }).click();
   await put(s3, '/nulls/kept', 'the only copy');
   await person.submit();
-  await sees('kept was not deleted');
+  await sees('kept: It was written meanwhile');
+  await person.button('Dismiss').click();
   expect((await get('/nulls?versions')).match(/<Key>\w+/g)).toEqual(['<Key>kept']);
 });
 
@@ -224,18 +201,62 @@ test('a download has the stored bytes, whatever their encoding', async () => {
   );
 });
 
-test('cancelling an upload that has failed frees its parts', async () => {
-  await bucketWith('full', []);
-  await person.page.route(/partNumber=3$/, (route) =>
-    route.fulfill({ status: 403, body: 'Full.' }),
+const fileOf = (name: string, bytes: number) => ({
+  name,
+  mimeType: 'application/octet-stream',
+  buffer: Buffer.alloc(bytes, name),
+});
+const mib = 1024 ** 2;
+
+test('an upload whose response is lost recognizes its own object, and no other', async () => {
+  const { page } = person;
+  await bucketWith('lossy', []);
+  const loseResponse = async (route: Route) => {
+    await route.fetch();
+    await route.abort('connectionreset');
+  };
+  // The test sends the request itself, since the browser does not show it the content of a file.
+  await page.route(
+    '**/s3/lossy/small',
+    async (route) => {
+      await put(s3, '/lossy/small', 'small');
+      await route.abort('connectionreset');
+    },
+    { times: 1 },
   );
-  const buffer = Buffer.alloc(17 * 1024 ** 2);
-  await person.upload({ name: 'big.bin', mimeType: 'application/octet-stream', buffer });
-  await sees('Full.');
-  expect(await get('/full?uploads')).toContain('big.bin');
-  await person.button('Cancel big.bin').click();
-  await until(async () => expect(await get('/full?uploads')).not.toContain('big.bin'));
-  expect(person.faults.splice(0)).toEqual([expect.stringContaining('403')]);
+  await page.route(/large\?uploadId=[^&]+$/, loseResponse, { times: 1 });
+  await person.upload([fileOf('small', 5), fileOf('large', 17 * mib)]);
+  await sees('2 of 2 transferred');
+  await page.route(
+    '**/s3/lossy/raced',
+    async (route) => {
+      await put(s3, '/lossy/raced', 'other');
+      await route.abort('connectionreset');
+    },
+    { times: 1 },
+  );
+  await person.upload(fileOf('raced', 5));
+  await sees('An object with this name already exists');
+  await person.button('Cancel all').click();
+  expect([await get('/lossy/small'), await get('/lossy/raced')]).toEqual(['small', 'other']);
+  expect(person.faults.splice(0).filter((one) => !/CONNECTION_RESET|412/.test(one))).toEqual([]);
+});
+
+test('a refused upload names the quota and keeps nothing, and all can be retried', async () => {
+  await bucketWith('full', []);
+  await cloud.pileus(['bucket', 'quota', 'full', '10MiB']);
+  await person.upload(fileOf('big', 17 * mib));
+  await sees('The quota of bucket full is 10 MiB');
+  expect(await get('/full?uploads')).not.toContain('big');
+  await person.upload([fileOf('one', 2 * mib), fileOf('two', 2 * mib)]);
+  await sees('2 of 3 transferred');
+  await person.upload(fileOf('more', 7 * mib));
+  await person.button('Retry all').waitFor();
+  await checkPage(person, 'refused uploads');
+  await cloud.pileus(['bucket', 'quota', 'full', 'none']);
+  await person.button('Retry all').click();
+  await until(async () => expect(await keysIn('full')).toEqual(['big', 'more', 'one', 'two']));
+  expect(person.faults.splice(0)).toEqual(Array(2).fill(expect.stringContaining('403')));
 });
 
 test('a site that visitors cannot read says so, and can be opened', async () => {
@@ -267,7 +288,7 @@ test('the first key that is offered for a bucket opens only that bucket', async 
   await checkPage(person, 'choice of key');
   expect(await dialog().textContent()).not.toContain(cloud.info.s3.access_key);
   await person.button('Create a key for this bucket').click();
-  expect(await person.field('Scope').inputValue()).toBe('shop');
+  await until(async () => expect(await person.field('Scope').inputValue()).toBe('shop'));
   await person.button('Cancel').click();
   await person.button('Connect').click();
   await person.button('Use my own key').click();

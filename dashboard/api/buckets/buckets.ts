@@ -5,11 +5,7 @@ import { Collection, type Named } from '../../live/collection.ts';
 import { regionPolicies, regions } from '../cluster/regions.ts';
 import { call, fetchChecked, hasStatus, unless } from '../http.ts';
 import { isOperator } from '../session.ts';
-import { listingMax } from './listing.ts';
-import { deleteKeys } from './objects.ts';
 import { fetchXml, putXml, s3Path, swiftPath, xml, xmlText } from './requests.ts';
-import { abortUpload, listUploads } from './uploads.ts';
-import { listVersions } from './versions.ts';
 
 export const storagePolicies = new Collection<Named & { readonly default?: boolean }>(async () => {
   const { swift } = await call<{ swift: { policies: readonly { name: string }[] } }>(
@@ -70,30 +66,6 @@ export async function createBucket({ name, policy }: BucketSpec): Promise<void> 
 export async function configureBucket({ name, versioning, objectLock }: BucketSpec): Promise<void> {
   if (objectLock) await enableObjectLock(name);
   else if (versioning) await setVersioning(name, true);
-}
-
-/** Also deletes every object, version and incomplete upload. */
-export async function deleteBucket(
-  bucket: string,
-  signal: AbortSignal,
-  progress: (count: number) => void,
-): Promise<void> {
-  const page = { after: undefined, limit: listingMax, order: undefined };
-  for (;;) {
-    const [versions, uploads] = await Promise.all([
-      listVersions(bucket, '', page),
-      listUploads(bucket),
-    ]);
-    signal.throwIfAborted();
-    if (versions.length + uploads.length === 0) return call(s3Path(bucket), { method: 'DELETE' });
-    // A condition would spare nothing here, and makes an import copy the object first.
-    await deleteKeys(
-      bucket,
-      versions.map(({ key, versionId }) => ({ key, versionId })),
-    );
-    for (const { name, id } of uploads) await abortUpload(bucket, name, id);
-    progress(versions.length);
-  }
 }
 
 export interface BucketInfo {

@@ -86,7 +86,7 @@ function stampOf({ last_modified, symlink_path, slo_etag, hash }: Listed): Stamp
   };
 }
 
-export function* inBatches<T>(all: readonly T[]): Generator<readonly T[]> {
+function* inBatches<T>(all: readonly T[]): Generator<readonly T[]> {
   for (let at = 0; at < all.length; at += listingMax) yield all.slice(at, at + listingMax);
 }
 

@@ -3,15 +3,17 @@
  * 1. its upload ID is kept in local storage under the key, size and modification time;
  * 2. parts that the server has are skipped, so choosing the same file again resumes;
  * 3. each request is retried for some minutes, also across a new log-in;
- * 4. cancelling aborts the upload, also a failed one, which frees its parts.
+ * 4. a refusal aborts the upload, and so does cancelling it, which frees its parts.
  */
 
 import { backoffMs, sleep } from '../../backoff.ts';
+import { report } from '../../components/toasts.tsx';
+import { size } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
 import type { TransferControl } from '../../transfers/queue.ts';
 import { upload } from '../../transfers/upload.ts';
-import { call, isLocked, Problem, unless } from '../http.ts';
+import { call, fetchChecked, hasStatus, isLocked, Problem, unless } from '../http.ts';
 import { sessionIdOf } from '../session.ts';
 import { findObject, ifAbsent, type ObjectRef } from './objects.ts';
 import { fetchXml, listedKey, s3Path, xml, xmlAll, xmlString, xmlText } from './requests.ts';
@@ -24,33 +26,74 @@ const partsMax = 1_000;
 const attemptsMax = 30;
 const retryBackoff = { firstMs: 500, maxMs: 15_000 };
 
+/** The files that a request may have stored although its response did not arrive. */
+const sent = new WeakSet<File>();
+
 /** Fails with status 412 if the object exists and the user has not agreed to replace it. */
 export async function uploadObject(
-  { bucket, key }: ObjectRef,
+  object: ObjectRef,
   file: File,
   control: TransferControl,
 ): Promise<void> {
+  try {
+    await uploadFile(object, file, control);
+  } catch (error) {
+    // The parts of a conflict are kept for the user's answer.
+    if (!(error instanceof Problem) || error.status === 412 || isPassing(error)) throw error;
+    await discardUpload(object, file).catch(report);
+    throw error.code === 'QuotaExceeded' ? quotaProblemOf(error) : error;
+  }
+}
+
+function quotaProblemOf(error: Problem): Problem {
+  const { bucketname: bucket, quotaunit: unit, quotalimit: amount } = error.facts;
+  if (amount === undefined) return error;
+  const limit = (unit === 'bytes' ? size : p.buckets.files)(Number(amount));
+  return new Problem(p.buckets.quotaExceeded(limit, bucket), { status: error.status });
+}
+
+async function uploadFile(object: ObjectRef, file: File, control: TransferControl): Promise<void> {
+  const { bucket, key } = object;
   const { signal, progress, overwrite } = control;
   const retried = <T>(request: () => Promise<T>) => withRetries(request, signal);
-  if (!overwrite && (await retried(() => findObject(bucket, key))))
-    throw new Problem(p.buckets.keyExists(key), { status: 412 });
+  const isStored = async () => sent.has(file) && (await hasContent(object, file, signal));
   const path = s3Path(bucket, key);
+  if (!overwrite && (await retried(() => findObject(bucket, key)))) {
+    if (await retried(isStored)) return;
+    throw new Problem(p.buckets.keyExists(key), { status: 412 });
+  }
   const type = { 'Content-Type': file.type || 'application/octet-stream' };
   const condition = overwrite ? {} : ifAbsent;
-  if (file.size <= multipartAboveBytes) {
-    await retried(() =>
-      upload(path, file, { signal, progress, headers: { ...type, ...condition } }),
-    );
-    return;
-  }
+  if (file.size <= multipartAboveBytes)
+    return await retried(async () => {
+      if (await isStored()) return;
+      sent.add(file);
+      try {
+        await upload(path, file, { signal, progress, headers: { ...type, ...condition } });
+      } catch (error) {
+        // The browser itself repeats a request whose connection breaks.
+        if (!hasStatus(error, 412) || !(await isStored())) throw error;
+      }
+    });
 
-  const memo = memoOf({ bucket, key }, file);
+  const memo = memoOf(object, file);
   running.add(memo);
   try {
     await uploadParts({ path, memo, type, condition }, file, control);
   } finally {
     running.delete(memo);
   }
+}
+
+/** By the bytes, since a page without HTTPS has no hash function, and a mark would be metadata. */
+async function hasContent({ bucket, key }: ObjectRef, file: File, signal: AbortSignal) {
+  if ((await findObject(bucket, key))?.bytes !== file.size) return false;
+  const reading = fetchChecked(s3Path(bucket, key), { signal, mayBeRefused: true });
+  // An object that the user cannot read, or that needs a customer's key, is not this upload.
+  const answer = await unless(400, unless(403, unless(404, reading)));
+  if (answer === undefined) return false;
+  const [stored, own] = await Promise.all([answer.bytes(), file.bytes()]);
+  return stored.length === own.length && stored.every((byte, at) => byte === own[at]);
 }
 
 const memoOf = ({ bucket, key }: ObjectRef, { size, lastModified }: File): string =>
@@ -121,6 +164,12 @@ async function uploadParts(
   localStorage.removeItem(memo);
 }
 
+const needsLogIn = ({ status, code }: Problem): boolean =>
+  status === 401 || code === 'InvalidToken';
+
+const isPassing = (error: Problem): boolean =>
+  needsLogIn(error) || [0, 408, 429, 500, 502, 503, 504].includes(error.status);
+
 async function withRetries<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     signal.throwIfAborted();
@@ -128,8 +177,8 @@ async function withRetries<T>(request: () => Promise<T>, signal: AbortSignal): P
       return await request();
     } catch (error) {
       if (!(error instanceof Problem) || attempt === attemptsMax) throw error;
-      if (error.status === 401 || error.code === 'InvalidToken') isLocked.value = true;
-      else if (![0, 408, 429, 500, 502, 503, 504].includes(error.status)) throw error;
+      if (!isPassing(error)) throw error;
+      if (needsLogIn(error)) isLocked.value = true;
       do await sleep(backoffMs(attempt - 1, retryBackoff));
       while (isLocked.value);
     }

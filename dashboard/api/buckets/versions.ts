@@ -5,7 +5,7 @@ import type { Named } from '../../live/collection.ts';
 import type { PageRequest } from '../../live/use-loaded.ts';
 import { call, headersAt } from '../http.ts';
 import type { Stamp } from './listing.ts';
-import { copyBytesMax, deleteKeys, failIfSpared, repeatedHeaders } from './objects.ts';
+import { copyBytesMax, deleteKey, repeatedHeaders } from './objects.ts';
 import { fetchXml, listedKey, objectPath, s3Path, swiftPath, xmlAll, xmlText } from './requests.ts';
 
 export interface Version extends Named {
@@ -56,7 +56,7 @@ export async function listVersions(
 /** Makes a noncurrent version current by copying it, or removes a delete marker. */
 export async function restoreVersion(bucket: string, version: Version): Promise<void> {
   const { key, versionId, bytes } = version;
-  if (version.isDeleteMarker) return deleteKeys(bucket, [version]).then(failIfSpared);
+  if (version.isDeleteMarker) return deleteKey(bucket, version);
   // While versioning is suspended, the copy would overwrite the null version.
   if (xmlText(await fetchXml(`${s3Path(bucket)}?versioning`), 'Status') !== 'Enabled')
     throw new Error(p.buckets.restoreSuspended);

@@ -282,6 +282,7 @@ export const words: Words = {
     speed: (rate, time) => `${rate}/ث · المتبقي ${time}`,
     exists: 'يوجد كائن بهذا الاسم.',
     replace: 'استبدال',
+    retryAll: 'إعادة محاولة الكل',
     replaceAll: 'استبدال الكل',
     cancelAll: 'إلغاء الكل',
   },

@@ -9,6 +9,7 @@ import { buckets } from './buckets.ts';
 import { costs } from './costs.ts';
 import { hints } from './hints.ts';
 import { networks } from './networks.ts';
+import { objectTasks } from './object-tasks.ts';
 import { restore } from './restore.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
@@ -26,6 +27,7 @@ export const words: ResourceWords = {
   hints,
   networks,
   restore,
+  objectTasks,
   secrets,
   security,
   stacks,

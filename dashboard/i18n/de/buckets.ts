@@ -111,8 +111,6 @@ export const buckets: PageWords['buckets'] = {
   nameRules:
     'Verwenden Sie 3 bis 63 Kleinbuchstaben, Ziffern, Bindestriche und Punkte, am Anfang und Ende nur Buchstaben oder Ziffern.',
   keyReplaced: (name) => `${name} wurde nicht gelöscht, da es inzwischen geändert wurde.`,
-  keysKept: (name, more) =>
-    `${name} und ${more.toLocaleString('de')} weitere wurden inzwischen geschrieben und bleiben erhalten.`,
   keyExists: (name) => `${name} existiert bereits. Wählen Sie einen anderen Namen.`,
   versioningHint:
     'Die Versionierung bewahrt überschriebene und gelöschte Objekte zur Wiederherstellung auf.',
@@ -140,15 +138,11 @@ export const buckets: PageWords['buckets'] = {
     'Ein Name darf nicht mit einem Schrägstrich beginnen oder enden und keinen leeren Teil, „.“ oder „..“ haben. Den Ordner ändern Sie mit „Verschieben“.',
   keysExist: (name, more) =>
     `${name} und ${more.toLocaleString('de')} weitere existieren bereits. Wählen Sie ein anderes Ziel.`,
-  keyAppeared: (name) =>
-    `${name} ist am Ziel entstanden und wurde nicht ersetzt. Benennen Sie es um oder löschen Sie es, und setzen Sie fort.`,
-  tooLargeToCopy: (name, bytes) =>
-    `${name} ist größer als ${bytes}. Verwenden Sie einen S3-Client (siehe „Verbinden“).`,
-  tooMany: (count) =>
-    `Das Dashboard bearbeitet höchstens ${count} Objekte auf einmal. Wählen Sie weniger aus, oder verwenden Sie einen S3-Client.`,
+  quotaExceeded: (limit, bucket) =>
+    `Das Kontingent ${bucket ? `des Buckets ${bucket}` : 'des Projekts'} beträgt ${limit}, und diese Datei würde es überschreiten. Löschen Sie Objekte, oder bitten Sie um ein höheres Kontingent.`,
   targetBucket: 'Ziel-Bucket',
   targetFolder: 'Zielordner',
-  copyHint: 'Metadaten und Tags werden übernommen, ACLs, Aufbewahrung und frühere Versionen nicht.',
+  copyHint: 'Metadaten und Tags werden übernommen. Frühere Versionen bleiben, wo sie sind.',
   deleteBucket: 'Bucket löschen',
   deleteBucketWhy:
     'Alle Objekte, Versionen und unvollständigen Uploads des Buckets werden gelöscht.',

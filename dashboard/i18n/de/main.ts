@@ -296,6 +296,7 @@ export const words: Words = {
     speed: (rate, time) => `${rate}/s · noch ${time}`,
     exists: 'Ein Objekt mit diesem Namen existiert bereits.',
     replace: 'Ersetzen',
+    retryAll: 'Alle wiederholen',
     replaceAll: 'Alle ersetzen',
     cancelAll: 'Alle abbrechen',
   },

@@ -112,8 +112,6 @@ export const buckets = {
     'Use 3 to 63 lowercase letters, digits, hyphens and dots. Begin and end with a letter or digit.',
   keyReplaced: (name: string) =>
     `${name} was not deleted, because it has changed since it was listed.`,
-  keysKept: (name: string, more: number) =>
-    `${name} and ${more.toLocaleString('en')} more were written meanwhile, and remain in place.`,
   keyExists: (name: string) => `${name} already exists. Choose another name.`,
   versioningHint: 'Versioning keeps overwritten and deleted objects, so that you can restore them.',
   objectLock: 'Object Lock',
@@ -139,15 +137,11 @@ export const buckets = {
     'A name cannot begin or end with a slash, or have an empty part, “.” or “..”. To change the folder, use Move.',
   keysExist: (name: string, more: number) =>
     `${name} and ${more.toLocaleString('en')} more already exist. Choose another destination.`,
-  keyAppeared: (name: string) =>
-    `${name} has appeared at the destination, and was not replaced. Rename or delete it, and continue.`,
-  tooLargeToCopy: (name: string, bytes: string) =>
-    `${name} is larger than ${bytes}. Use an S3 client (see Connect).`,
-  tooMany: (count: string) =>
-    `The dashboard handles at most ${count} objects at once. Select less, or use an S3 client (see Connect).`,
+  quotaExceeded: (limit: string, bucket: string | undefined) =>
+    `The quota of ${bucket ? `bucket ${bucket}` : 'the project'} is ${limit}, and this file would exceed it. Delete objects, or ask for a higher quota.`,
   targetBucket: 'Destination bucket',
   targetFolder: 'Destination folder',
-  copyHint: 'Metadata and tags are kept. ACLs, retention and noncurrent versions are not.',
+  copyHint: 'Metadata and tags are kept. Noncurrent versions stay where they are.',
   deleteBucket: 'Delete bucket',
   deleteBucketWhy: 'All objects, versions and incomplete uploads in the bucket will be deleted.',
   typeName: (name: string) => `Type ${name} to confirm.`,

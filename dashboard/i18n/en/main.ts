@@ -284,6 +284,7 @@ export const words = {
     speed: (rate: string, time: string) => `${rate}/s · ${time} left`,
     exists: 'An object with this name already exists.',
     replace: 'Replace',
+    retryAll: 'Retry all',
     replaceAll: 'Replace all',
     cancelAll: 'Cancel all',
   },

@@ -8,6 +8,7 @@ import { buckets } from './buckets.ts';
 import { costs } from './costs.ts';
 import { hints } from './hints.ts';
 import { networks } from './networks.ts';
+import { objectTasks } from './object-tasks.ts';
 import { restore } from './restore.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
@@ -25,6 +26,7 @@ export const words = {
   hints,
   networks,
   restore,
+  objectTasks,
   secrets,
   security,
   stacks,

@@ -1,37 +1,26 @@
-/** Dialogs that work through many objects. */
+/** Dialogs that ask the server to work through many objects. */
 
 import { useSignal } from '@preact/signals';
-import { useEffect, useMemo, useRef } from 'preact/hooks';
-import { bucketInfo, deleteBucket } from '../../api/buckets/buckets.ts';
-import { buckets, expandFolders, inBatches, type ObjectEntry } from '../../api/buckets/listing.ts';
-import {
-  copyObject,
-  deleteCopied,
-  deleteKeys,
-  deleteObjects,
-  findObject,
-  storedAt,
-} from '../../api/buckets/objects.ts';
-import {
-  hasBadSegment,
-  planRelocation,
-  type Relocation,
-  targetKey,
-} from '../../api/buckets/relocation.ts';
+import { useEffect, useMemo } from 'preact/hooks';
+import { bucketInfo } from '../../api/buckets/buckets.ts';
+import { buckets, expandFolders, type ObjectEntry } from '../../api/buckets/listing.ts';
+import { hasBadSegment } from '../../api/buckets/objects.ts';
 import { s3Path } from '../../api/buckets/requests.ts';
+import type { Selected, TaskOrder, TaskTarget } from '../../api/buckets/tasks.ts';
 import { listUploads } from '../../api/buckets/uploads.ts';
 import { listVersions, type Version } from '../../api/buckets/versions.ts';
-import { call, hasStatus } from '../../api/http.ts';
+import { call } from '../../api/http.ts';
 import { Field, FieldError, plainOptions, Select, useFields } from '../../components/fields.tsx';
 import { ResourceName } from '../../components/name.tsx';
-import { drain, FirstOf, type TaskControl, TaskDialog } from '../../components/task.tsx';
-import { finishAll, report, textOf } from '../../components/toasts.tsx';
-import { integer, size, w } from '../../i18n/index.ts';
+import { FirstOf } from '../../components/task.tsx';
+import { textOf } from '../../components/toasts.tsx';
+import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { go } from '../../routes.ts';
 import type { FolderProps } from './objects.tsx';
+import { ServerTaskDialog } from './task-dialog.tsx';
 
 interface SelectionProps extends FolderProps {
   readonly entries: readonly ObjectEntry[];
@@ -39,22 +28,18 @@ interface SelectionProps extends FolderProps {
   readonly removed?: (() => void) | undefined;
 }
 
-/** The browser keeps each counted object in memory. */
-const countedMax = 1_000_000;
+/** A larger selection shows its count as incomplete. */
+const countedMax = 100_000;
 
-/** Lists the objects of a selection, with those in its folders, and shows their count. */
-function useCounted({ bucket, entries }: SelectionProps) {
+/** The first entries of a selection, and the size of all with the objects in its folders. */
+function Summary({ bucket, entries }: SelectionProps) {
   const sum = useSignal({ count: 0, bytes: 0, isComplete: false });
-  const batches = useMemo(() => new Set<readonly ObjectEntry[]>(), []);
   const problem = useSignal<string | undefined>(undefined);
   useEffect(() => {
     let isShown = true;
     const add = async () => {
       for await (const batch of expandFolders(bucket, entries)) {
-        if (!isShown) return;
-        if (sum.value.count + batch.length > countedMax)
-          throw new Error(p.buckets.tooMany(integer(countedMax)));
-        batches.add(batch);
+        if (!isShown || sum.value.count >= countedMax) return;
         const bytes = batch.reduce((all, one) => all + one.bytes, sum.value.bytes);
         sum.value = { count: sum.value.count + batch.length, bytes, isComplete: false };
       }
@@ -66,7 +51,7 @@ function useCounted({ bucket, entries }: SelectionProps) {
     };
   }, []);
   const { count, bytes, isComplete } = sum.value;
-  const summary = (
+  return (
     <div>
       <FirstOf
         all={entries}
@@ -77,58 +62,28 @@ function useCounted({ bucket, entries }: SelectionProps) {
       </p>
     </div>
   );
-  return { total: isComplete ? count : undefined, batches, summary };
 }
 
-function reportKept([first, ...others]: readonly string[]): void {
-  if (first === undefined) return;
-  const { keyReplaced, keysKept } = p.buckets;
-  report(others.length === 0 ? keyReplaced(first) : keysKept(first, others.length));
+const selectedOf = ({ key, isFolder }: ObjectEntry): Selected =>
+  isFolder ? { key, is_folder: true } : { key };
+
+const etagOf = ({ stamp }: Pick<ObjectEntry, 'stamp'>) => stamp?.etag && { etag: stamp.etag };
+
+/** Spares what is written after the dialog has opened. */
+function useDeletion(bucket: string, selection: readonly Selected[]): () => TaskOrder {
+  const openedMs = useMemo(() => performance.now(), []);
+  return () => ({ bucket, action: 'delete', selection, age_ms: performance.now() - openedMs });
 }
 
-/** The keys that a deletion or a move has left: the spared ones, and new ones in its folders. */
-async function keysLeft(
-  { bucket, entries }: Pick<SelectionProps, 'bucket' | 'entries'>,
-  spared: ReadonlySet<string>,
-): Promise<string[]> {
-  const places = entries.filter(({ key, isFolder }) => isFolder || spared.has(key));
-  const keys: string[] = [];
-  for await (const { key } of storedAt(bucket, places)) keys.push(key);
-  return keys;
-}
-
-/** Deletes the batches that remain in `queue`. */
-async function deleteBatches<T>(
-  queue: Set<readonly T[]>,
-  { signal, advance }: TaskControl,
-  remove: (batch: readonly T[]) => Promise<unknown>,
-): Promise<void> {
-  advance(0);
-  for (const batch of queue) {
-    signal.throwIfAborted();
-    await remove(batch);
-    queue.delete(batch);
-    advance(batch.length);
-  }
-}
-
-/** Deletes what it has counted, and nothing that was written since. */
 export function DeleteObjects(props: SelectionProps) {
-  const { bucket, isVersioned, removed } = props;
-  const { total, batches, summary } = useCounted(props);
-  const spared = useMemo(() => new Set<string>(), []);
-  const run = async (control: TaskControl) => {
-    await deleteBatches(batches, control, async (batch) => {
-      for (const key of await deleteObjects(bucket, batch, { isVersioned })) spared.add(key);
-    });
-    reportKept(await keysLeft(props, spared));
-    removed?.();
-  };
+  const { bucket, entries, removed } = props;
+  const selection = entries.map((one) => ({ ...selectedOf(one), ...etagOf(one) }));
+  const order = useDeletion(bucket, selection);
   return (
-    <TaskDialog title={p.buckets.deleteObjects} isDangerous total={total} run={run}>
-      {summary}
+    <ServerTaskDialog title={p.buckets.deleteObjects} isDangerous order={order} ended={removed}>
+      <Summary {...props} />
       <p>{p.buckets.deleteWhy}</p>
-    </TaskDialog>
+    </ServerTaskDialog>
   );
 }
 
@@ -137,10 +92,10 @@ export type CopyMode = 'rename' | 'copy' | 'move';
 type CopyProps = SelectionProps & { readonly mode: CopyMode };
 
 /** Reads what the user typed as a name, or as a folder from the bucket's root. */
-function relocationOf(
+function targetOf(
   { bucket, folder, entries, mode }: CopyProps,
   { target, path }: { readonly target: string; readonly path: string },
-): Relocation {
+): TaskTarget {
   const renamed = mode === 'rename' ? entries[0] : undefined;
   const isFolder = renamed?.isFolder ?? true;
   // The open folder may have any name, since other clients can create one.
@@ -154,82 +109,30 @@ function relocationOf(
   const isInside = entries.some((one) => one.isFolder && to.startsWith(one.key));
   if (target === bucket && (from === to || isInside))
     throw new FieldError('path', p.buckets.intoItself);
-  return { bucket, entries, target, from, to, isMove: mode !== 'copy' };
-}
-
-/** Checks the whole destination, and returns the work, which continues where it failed. */
-async function prepare(relocation: Relocation, signal: AbortSignal) {
-  const { bucket, target, isMove } = relocation;
-  const { objects, taken, present } = await planRelocation(relocation, signal);
-  const [first] = taken;
-  if (first !== undefined)
-    throw new FieldError(
-      'path',
-      taken.length === 1
-        ? p.buckets.keyExists(first)
-        : p.buckets.keysExist(first, taken.length - 1),
-    );
-  const queue = new Set(objects);
-  const copied = new Map<string, string>();
-  const spared = new Set<string>();
-  const step = async ({ key, stamp }: ObjectEntry) => {
-    const to = { bucket: target, key: targetKey(relocation, key) };
-    // A copy that an earlier attempt made or found may have been deleted since.
-    const earlier = present.has(key) ? stamp?.etag : copied.get(key);
-    const isThere = earlier !== undefined && (await findObject(to.bucket, to.key)) !== undefined;
-    const etag = isThere ? earlier : await copyIfThere({ bucket, key }, to);
-    if (!isMove || etag === undefined) return;
-    copied.set(key, etag);
-    if (!(await deleteCopied({ bucket, key }, etag))) spared.add(key);
-    copied.delete(key);
-  };
-  return async (control: TaskControl) => {
-    await drain(queue, control, step);
-    if (!isMove) return;
-    // A folder that moves up can have its destination within itself.
-    const own = new Set(
-      target === bucket ? objects.map(({ key }) => targetKey(relocation, key)) : [],
-    );
-    reportKept((await keysLeft(relocation, spared)).filter((key) => !own.has(key)));
-  };
-}
-
-/** Undefined if another client has deleted the source. */
-async function copyIfThere(...[from, to]: Parameters<typeof copyObject>) {
-  try {
-    return await copyObject(from, to);
-  } catch (error) {
-    // A missing destination gives the same status.
-    if (hasStatus(error, 404) && !(await findObject(from.bucket, from.key))) return undefined;
-    throw error;
-  }
+  return { bucket: target, from, to };
 }
 
 export function CopyObjects(props: CopyProps) {
   const { bucket, folder, entries, mode, removed } = props;
-  const { total, summary } = useCounted(props);
   const all = useCollection(buckets) ?? plainOptions([bucket]);
   const renamed = mode === 'rename' ? entries[0] : undefined;
   const [values, bind] = useFields({
     target: bucket,
     path: renamed?.key.slice(folder.length) ?? folder,
   });
-  const plan = useRef<{ readonly of: string; readonly work: Awaited<ReturnType<typeof prepare>> }>(
-    null,
-  );
-  const run = async (control: TaskControl) => {
-    const of = JSON.stringify(values);
-    if (plan.current?.of !== of) {
-      const relocation = relocationOf(props, values);
-      await finishAll();
-      plan.current = { of, work: await prepare(relocation, control.signal) };
-    }
-    await plan.current.work(control);
-    if (mode !== 'copy') removed?.();
-  };
+  const order = (): TaskOrder => ({
+    bucket,
+    action: mode === 'copy' ? 'copy' : 'move',
+    selection: entries.map(selectedOf),
+    target: targetOf(props, values),
+  });
   return (
-    <TaskDialog title={p.buckets.modes[mode]} total={total} run={run}>
-      {summary}
+    <ServerTaskDialog
+      title={p.buckets.modes[mode]}
+      order={order}
+      ended={mode === 'copy' ? undefined : removed}
+    >
+      <Summary {...props} />
       {!renamed && (
         <Select
           label={p.buckets.targetBucket}
@@ -245,7 +148,7 @@ export function CopyObjects(props: CopyProps) {
         required={renamed !== undefined}
         focus
       />
-    </TaskDialog>
+    </ServerTaskDialog>
   );
 }
 
@@ -259,18 +162,20 @@ export function DeleteBucket({ bucket }: { readonly bucket: string }) {
     ]);
     return { count, bytes, isEmpty: versions.length + uploads.length === 0 };
   });
-  const run = async ({ signal, advance }: TaskControl) => {
+  const order = async (): Promise<TaskOrder | undefined> => {
     // Without the typed name no object is deleted, not even one that arrived a moment ago.
-    if (found?.isEmpty) await call(s3Path(bucket), { method: 'DELETE' });
-    else if (name !== bucket) throw new FieldError('name', p.buckets.typeName(bucket));
-    else {
-      advance(0);
-      await deleteBucket(bucket, signal, advance);
-    }
-    go('/buckets');
+    if (found?.isEmpty) return void (await call(s3Path(bucket), { method: 'DELETE' }));
+    if (name !== bucket) throw new FieldError('name', p.buckets.typeName(bucket));
+    return { bucket, action: 'delete-bucket', selection: [] };
   };
   return (
-    <TaskDialog title={p.buckets.deleteBucket} isDangerous total={found?.count} run={run}>
+    <ServerTaskDialog
+      title={p.buckets.deleteBucket}
+      isDangerous
+      disabled={found === undefined}
+      order={order}
+      ended={(isComplete) => isComplete && go('/buckets')}
+    >
       <ResourceName of={bucket} icon="bucket" />
       {refusal !== undefined && <p class="problem">{textOf(refusal)}</p>}
       {found?.isEmpty === false && (
@@ -284,7 +189,7 @@ export function DeleteBucket({ bucket }: { readonly bucket: string }) {
           <Field label={w.name} hint={p.buckets.typeName(bucket)} {...bind('name')} focus />
         </>
       )}
-    </TaskDialog>
+    </ServerTaskDialog>
   );
 }
 
@@ -294,20 +199,17 @@ export function DeleteVersions(props: {
   readonly removed: () => void;
 }) {
   const { bucket, versions, removed } = props;
-  const batches = useMemo(() => new Set(inBatches(versions)), []);
-  const spared = useMemo<string[]>(() => [], []);
-  const run = async (control: TaskControl) => {
-    await deleteBatches(batches, control, async (batch) =>
-      spared.push(...(await deleteKeys(bucket, batch))),
-    );
-    reportKept(spared);
-    removed();
-  };
+  const selection = versions.map((one) => ({
+    key: one.key,
+    version_id: one.versionId,
+    ...etagOf(one),
+  }));
+  const order = useDeletion(bucket, selection);
   const title = w.deleteNamed(w.selectedCount(versions.length));
   return (
-    <TaskDialog title={title} isDangerous total={versions.length} run={run}>
+    <ServerTaskDialog title={title} isDangerous order={order} ended={removed}>
       <FirstOf all={versions} show={({ key }) => <ResourceName of={key} icon="file" />} />
       <p>{p.buckets.deleteVersionWhy}</p>
-    </TaskDialog>
+    </ServerTaskDialog>
   );
 }

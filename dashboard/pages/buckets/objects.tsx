@@ -5,11 +5,10 @@ import { downloadArchive } from '../../api/buckets/archive.ts';
 import { listingMax, listObjects, type ObjectEntry } from '../../api/buckets/listing.ts';
 import {
   createFolder,
-  deleteObjects,
+  deleteObject,
   downloadObject,
-  failIfSpared,
+  hasBadSegment,
 } from '../../api/buckets/objects.ts';
-import { hasBadSegment } from '../../api/buckets/relocation.ts';
 import { discardUpload, uploadObject } from '../../api/buckets/uploads.ts';
 import {
   type Action,
@@ -117,9 +116,9 @@ export function ObjectBrowser(props: FolderProps) {
         ? deleteAction(
             object,
             (_, keepalive) =>
-              deleteObjects(bucket, [object], { isVersioned, keepalive })
-                .then(failIfSpared)
-                .finally(() => source.refresh()),
+              deleteObject(bucket, object, { isVersioned, keepalive }).finally(() =>
+                source.refresh(),
+              ),
             true,
           )
         : {

@@ -1,7 +1,7 @@
 /** The versioning status of a bucket, and the versions of its objects. */
 
 import { setVersioning } from '../../api/buckets/buckets.ts';
-import { deleteKeys, downloadObject, failIfSpared } from '../../api/buckets/objects.ts';
+import { deleteKey, downloadObject } from '../../api/buckets/objects.ts';
 import { listVersions, restoreVersion, type Version } from '../../api/buckets/versions.ts';
 import { Button } from '../../components/button.tsx';
 import { Copyable } from '../../components/copy.tsx';
@@ -110,9 +110,7 @@ export function VersionTable({
           isInline: true,
           run: () => downloadObject(bucket, row.key, row.versionId),
         },
-        confirmedDelete(row.key, p.buckets.deleteVersionWhy, () =>
-          deleteKeys(bucket, [row]).then(failIfSpared),
-        ),
+        confirmedDelete(row.key, p.buckets.deleteVersionWhy, () => deleteKey(bucket, row)),
       ]}
     />
   );

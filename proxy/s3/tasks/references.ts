@@ -33,7 +33,9 @@ export async function followReferences(page: TaskPage, stored: StoredObject): Pr
   if (info.kind === 'symlink') {
     const target = linkTarget(info.system, source.account);
     const place = target?.account === source.account ? placeOf(target) : undefined;
-    return place === undefined ? { refersToOthers: true } : { system: { [linkTargetField]: place } };
+    return place === undefined
+      ? { refersToOthers: true }
+      : { system: { [linkTargetField]: place } };
   }
   if (isDynamic(info)) {
     const prefix = dynamicPrefixOf(info);

@@ -118,11 +118,14 @@ async function storeAssembled(copying: Copying): Promise<PutOutcome> {
   const { deleteAtS } = info;
   const { deleteAtS: _, ...shown } = content.stored.info;
   const described = { ...shown, ...(deleteAtS !== undefined && { deleteAtS }) };
-  return await store({ ...copying, info: described }, {
-    body: acting.request.turn.paced(read(0, size)),
-    length: size,
-    system: Object.fromEntries(system),
-  });
+  return await store(
+    { ...copying, info: described },
+    {
+      body: acting.request.turn.paced(read(0, size)),
+      length: size,
+      system: Object.fromEntries(system),
+    },
+  );
 }
 
 type Put = Parameters<TaskPage['objects']['objects']['put']>[0];
