@@ -63,7 +63,7 @@ export const blockGatewaySettings = declareSettings({
     choices: ['auto', 'always', 'never'],
     default: 'auto',
     about:
-      'Which NBD clients get a write acknowledged only when it is durable. `auto` means those that can outlive the gateway. With `never`, such a client can lose unflushed writes without an error.',
+      'Which NBD clients get a write acknowledged only when it is durable. `auto` means those that can outlive the gateway and do not resend their unflushed writes. With `never`, such a client can lose unflushed writes without an error.',
   },
   cacheBytes: {
     type: 'integer',

@@ -3,9 +3,9 @@
  * are pulled one at a time, and their total size is limited. Afterwards they are pushed.
  */
 import type { Socket } from 'node:net';
-import { nextTick } from 'node:process';
 import { Failure, isFailure, type Logger, messageOf, renderAddress } from '#common';
 import { lengthOf } from '#common/nbd/byte-queue';
+import { sendBatched } from '#common/nbd/send-batched';
 import {
   field,
   isImmediate,
@@ -112,7 +112,6 @@ export class Connection {
     this.statSn = (this.statSn + 1) >>> 0;
   }
 
-  /** The PDUs of one event loop iteration share a system call. */
   send(header: Buffer, data: readonly Buffer[] = []): void {
     const { socket } = this;
     if (this.ended.aborted) return;
@@ -123,13 +122,8 @@ export class Connection {
     header.writeUInt32BE(this.statSn, field.statSn);
     header.writeUInt32BE(this.expCmdSn, field.expCmdSn);
     header.writeUInt32BE(this.maxCmdSn, field.maxCmdSn);
-    if (socket.writableCorked === 0) {
-      socket.cork();
-      nextTick(() => socket.uncork());
-    }
-    socket.write(header);
-    for (const piece of data) socket.write(piece);
-    if (paddingOf(dataBytes) > 0) socket.write(padding.subarray(0, paddingOf(dataBytes)));
+    const padded = paddingOf(dataBytes) > 0 ? [padding.subarray(0, paddingOf(dataBytes))] : [];
+    sendBatched(socket, [header, ...data, ...padded]);
     if (socket.writableLength > unsentBytesMax) this.fail(protocolFailure('reads no responses'));
   }
 

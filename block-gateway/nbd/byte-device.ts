@@ -110,13 +110,6 @@ export function enclosingSectors(offset: number, length: number) {
   return { start, bytes: end - start };
 }
 
-/** The whole sectors within a range. `bytes` is 0 if there is none. */
-export function containedSectors(offset: number, length: number) {
-  const start = Math.ceil(offset / sectorBytes) * sectorBytes;
-  const end = offset + length - ((offset + length) % sectorBytes);
-  return { start, bytes: Math.max(0, end - start) };
-}
-
 /** Trims the runs to `length` bytes, starting at `skip`. */
 export function trimRuns<T extends Run>(runs: readonly T[], skip: number, length: number): T[] {
   const cut: T[] = [];

@@ -56,6 +56,8 @@ export interface NbdClient {
   readonly remote?: boolean;
   /** Its IP address. */
   readonly address?: string | undefined;
+  /** It offers to keep its unflushed changes, and to resend them on its next connection. */
+  readonly canResend?: boolean;
   /** The gateway that relays it. */
   readonly via?: string;
 }
@@ -75,6 +77,8 @@ export interface NbdExportInfo {
 export interface NbdAttachment extends Pick<NbdExportInfo, 'isImmutable'> {
   readonly device: NbdDevice;
   readonly readOnly: boolean;
+  /** The client's offer to resend was accepted, so it gets write-back. */
+  readonly mustResend?: boolean | undefined;
   readonly meter?: IoMeter | undefined;
   /** Set if the device can change its thread. No request is served before `connection.transmit`. */
   readonly place?: ((connection: MovableConnection, terms: TransmissionTerms) => void) | undefined;
@@ -117,7 +121,8 @@ export interface MovableConnection {
 }
 
 /** An export that another gateway serves. */
-export interface NbdRelay extends Pick<NbdAttachment, 'readOnly' | 'isImmutable' | 'release'> {
+export interface NbdRelay
+  extends Pick<NbdAttachment, 'readOnly' | 'isImmutable' | 'mustResend' | 'release'> {
   /** Carries the transmission phase unchanged. */
   readonly stream: Duplex;
   readonly device: Pick<NbdDevice, 'sizeBytes'>;

@@ -205,8 +205,11 @@ async function infoOrGo(
     return undefined;
   }
   try {
-    const done = await attach(options, session, name);
-    const { device, readOnly } = done.attachment;
+    const offer = request.requests.includes(info.writeBack) && { canResend: true };
+    const client = { ...session.client, ...offer };
+    const done = await attach(options, { ...session, client }, name);
+    const { device, readOnly, mustResend } = done.attachment;
+    if (mustResend === true) send(reply(code, optionReply.info, infoType(info.writeBack)));
     const multiConn = offersMultiConn(options, done.attachment);
     sendInfo(send, code, { ...terms, sizeBytes: device.sizeBytes, readOnly, multiConn });
     return done;
@@ -273,11 +276,8 @@ function sendInfo(
   exported.writeUInt16BE(info.export, 0);
   writeExport(exported, 2, details);
   send(reply(code, optionReply.info, exported));
-  if (requests.includes(info.name)) {
-    const kind = Buffer.alloc(2);
-    kind.writeUInt16BE(info.name, 0);
-    send(reply(code, optionReply.info, Buffer.concat([kind, Buffer.from(name)])));
-  }
+  if (requests.includes(info.name))
+    send(reply(code, optionReply.info, Buffer.concat([infoType(info.name), Buffer.from(name)])));
   const sizes = Buffer.alloc(14);
   sizes.writeUInt16BE(info.blockSize, 0);
   sizes.writeUInt32BE(blockSizes.min, 2);
@@ -286,6 +286,8 @@ function sendInfo(
   send(reply(code, optionReply.info, sizes));
   send(reply(code, optionReply.ack));
 }
+
+const infoType = (type: number): Buffer => Buffer.of(type >> 8, type & 0xff);
 
 async function listExports(
   send: (bytes: Buffer) => void,

@@ -19,6 +19,7 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
           device: attachment.device,
           readOnly: attachment.readOnly,
           isImmutable: attachment.isImmutable,
+          mustResend: attachment.mustResend,
           meter: attachment.meter,
           place: attachment.place,
           noteEnd: attachment.noteEnd,

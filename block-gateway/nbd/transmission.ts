@@ -15,7 +15,8 @@ import {
   requestBytes,
   simpleReplyMagic,
 } from '#common/nbd/protocol';
-import { ByteDevice, containedSectors, enclosingSectors, trimRuns } from './byte-device.ts';
+import { containedSectors } from '#common/nbd/sectors';
+import { ByteDevice, enclosingSectors, trimRuns } from './byte-device.ts';
 import type { ExportRequest, NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
 import type { IoCounts } from './io-counts.ts';
 import type { IoMeter } from './io-meter.ts';

@@ -25,11 +25,16 @@ const Request = Type.Object({
     identity: Type.Optional(Type.String()),
     subject: Type.Optional(Type.String()),
     host: Type.Optional(Type.String()),
+    canResend: Type.Optional(Type.Boolean()),
   }),
 });
 
 const Reply = Type.Union([
-  Type.Object({ sizeBytes: Type.Integer(), readOnly: Type.Boolean() }),
+  Type.Object({
+    sizeBytes: Type.Integer(),
+    readOnly: Type.Boolean(),
+    mustResend: Type.Optional(Type.Boolean()),
+  }),
   Type.Object({
     kind: Type.Enum([
       'invalid',
@@ -70,8 +75,8 @@ export async function openRelay(stream: Duplex, request: ExportRequest): Promise
     if ('code' in reply) throw new Failure(reply.kind, reply.code, reply.sentence);
     // The holder sends nothing more before the client's first request.
     stream.off('data', receive).pause();
-    const { sizeBytes, readOnly } = reply;
-    return { stream, readOnly, device: { sizeBytes }, release: () => stream.destroy() };
+    const { sizeBytes, readOnly, mustResend } = reply;
+    return { stream, readOnly, mustResend, device: { sizeBytes }, release: () => stream.destroy() };
   } catch (error) {
     stream.destroy();
     throw error;
@@ -86,7 +91,8 @@ export function acceptRelay(server: Pick<NbdServer, 'accept'>, stream: Duplex, v
     const options = { client: { ...request.client, via }, contexts: extraContexts(contexts), cut };
     try {
       const attachment = await withoutTimeout(() => exports.attach(name, options));
-      send(frameOf({ sizeBytes: attachment.device.sizeBytes, readOnly: attachment.readOnly }));
+      const { device, readOnly, mustResend } = attachment;
+      send(frameOf({ sizeBytes: device.sizeBytes, readOnly, ...(mustResend && { mustResend }) }));
       return { attachment, structured, contexts };
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;

@@ -70,6 +70,8 @@ interface Granted {
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
   readonly generation?: number | undefined;
+  /** Nobody else can write the volume for as long as its secret is valid. */
+  readonly isExclusive?: boolean;
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
   readonly record?: string;
@@ -269,7 +271,9 @@ class VolumeExports implements NbdExports {
   private async unlessEnded(granted: Granted | undefined): Promise<Granted | undefined> {
     if (granted?.generation === undefined) return granted;
     const holding = await readHolding(this.volumes.options.tables, granted.volume);
-    return holds(holding, granted.attachment ?? '', granted.generation) ? granted : undefined;
+    if (!holds(holding, granted.attachment ?? '', granted.generation)) return undefined;
+    const [only, second] = holding.holders;
+    return { ...granted, isExclusive: only?.isShared === false && second === undefined };
   }
 
   private async withinProject(
@@ -364,8 +368,12 @@ class VolumeExports implements NbdExports {
       throw error;
     }
     const policy = () => this.volumes.router.writers;
+    // Any other client could resend over the writes of one that came in between.
+    const mustResend = client.canResend && granted.isExclusive && writeThrough !== 'always';
     const isWriteThrough = () =>
-      writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always';
+      writeThrough === 'auto'
+        ? !mustResend && policy().outlivesGateway(writer)
+        : writeThrough === 'always';
     const rules = () => ({
       isWriteThrough: isWriteThrough(),
       mayResend: policy().mayResend(writer),
@@ -375,6 +383,7 @@ class VolumeExports implements NbdExports {
     const seat = isMovable(volume) ? volume : { volume };
     return {
       writer,
+      mustResend,
       isWriteThrough,
       place: isMovable(volume)
         ? (connection, terms) => volume.serve({ writer, session, connection, terms, rules })

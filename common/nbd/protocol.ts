@@ -35,7 +35,8 @@ export const optionReply = {
   tooBig: 0x80000009,
 } as const;
 
-export const info = { export: 0, name: 1, blockSize: 3 } as const;
+/** `writeBack` is an extension of Pileus (docs/formats/nbd-write-back.md). */
+export const info = { export: 0, name: 1, blockSize: 3, writeBack: 0x5001 } as const;
 
 export const command = {
   read: 0,

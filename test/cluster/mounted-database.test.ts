@@ -1,10 +1,11 @@
 /**
- * PostgreSQL runs pgbench on a mounted volume of three members, whose holder is killed five times.
- * At the end the database and the mount are cut off, so that recovery finds only what was stored.
+ * PostgreSQL runs pgbench on a mounted volume of three members. The holder, and then another member
+ * with a device, are killed and lose power. At the end the mount and the holder fail together, so
+ * that recovery finds only what was stored.
  * `PILEUS_TEST_RATE` is the number of transactions per second.
  */
 // @covers block-gateway/nbd block-gateway/volumes/holder common/mounts
-// @needs root mounts postgresql
+// @needs root mounts postgresql xfsprogs
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -14,7 +15,13 @@ import { LoopbackMember } from '../support/loopback-member.ts';
 import { postgresUser, programPath } from './database/postgres-programs.ts';
 
 const rate = process.env.PILEUS_TEST_RATE ?? '100';
-const kills = 5;
+const faults = [
+  { of: 'holder', losesPower: true },
+  { of: 'other', losesPower: true },
+  { of: 'holder', losesPower: false },
+  { of: 'other', losesPower: false },
+  { of: 'holder', losesPower: true },
+] as const;
 const patiently = { timeoutMs: 600_000 };
 /** pgbench's transaction, in which each client also numbers its commits. */
 const transaction = `\\set n :n + 1
@@ -37,6 +44,13 @@ beforeAll(async () => {
   cloud = await TestCloud.start('mounted', 'cloud: { partPower: 4 }', ['--only', 'storage']);
   const first = new LoopbackMember(cloud);
   members = [first, await first.sibling('b'), await first.sibling('c')];
+  for (const { folder } of members.slice(1)) {
+    fs.mkdirSync(folder.root);
+    const options = ['-q', '-E', 'assume_storage_prezeroed=1'];
+    await runOk('mkfs.ext4', [...options, `${folder.root}.img`, '8G']);
+    await mountDisk(folder.root);
+    fs.rmdirSync(folder.path('lost+found'));
+  }
   const { token } = await first.call('member-invite');
   for (const member of members.slice(1))
     await member.join(token, '--name', basename(member.folder.root));
@@ -50,8 +64,25 @@ afterAll(async () => {
   await postgres('pg_ctl', '-D', data(), '-m', 'immediate', 'stop');
   await pileus(['volume', 'unmount', disk(), '--force']);
   await Promise.all(members.map((member) => member.kill()));
+  for (const { folder } of members.slice(1)) await run('umount', ['--lazy', folder.root]);
   await cloud.remove();
 });
+
+const mountDisk = (root: string) => runOk('mount', ['-o', 'loop', `${root}.img`, root]);
+
+/** A killed member loses its shared memory, and whatever it had not synced to its disk. */
+async function cutPower(member: LoopbackMember): Promise<void> {
+  const { root } = member.folder;
+  const memory = member.read('gateway/memory') ?? '';
+  expect(memory).toMatch(/^pileus-[0-9a-f]{32}$/);
+  await runOk('xfs_io', ['-x', '-c', 'shutdown', root]);
+  await runOk('umount', ['--lazy', root]);
+  // Another mount namespace may keep the dead file system, which a mount of its image would reuse.
+  await runOk('cp', ['--sparse=always', `${root}.img`, `${root}.copy`], patiently);
+  fs.renameSync(`${root}.copy`, `${root}.img`);
+  fs.rmSync(join('/dev/shm', memory), { recursive: true });
+  await mountDisk(root);
+}
 
 function postgres(program: string, ...args: string[]) {
   const { uid, gid } = postgresUser();
@@ -86,23 +117,31 @@ async function awaitCommits(): Promise<void> {
   await until(commits, (now) => now >= before + 20, patiently);
 }
 
-async function killHolder(): Promise<string> {
-  const [first] = members as [LoopbackMember];
-  const { holder = '' } = await until(() => first.call('volume-show', { volume: 'db' }), patiently);
-  const member = members.find(({ folder }) => basename(folder.root) === holder) ?? first;
-  expect(holder).not.toBe('');
+/** One of the two members that have a disk of their own, which the mount tries first. */
+async function victimOf(role: 'holder' | 'other'): Promise<LoopbackMember> {
+  const [first, second, third] = members as [LoopbackMember, LoopbackMember, LoopbackMember];
+  const { holder } = await until(() => first.call('volume-show', { volume: 'db' }), patiently);
+  expect(['b', 'c']).toContain(holder);
+  return (holder === 'b') === (role === 'holder') ? second : third;
+}
+
+async function survive({ of, losesPower }: (typeof faults)[number]): Promise<void> {
+  const member = await victimOf(of);
   await member.kill();
+  if (losesPower) await cutPower(member);
   // Another member must take the volume over while this one is down.
   await awaitCommits();
   await runOk(launcher, ['up', '--data', member.folder.root], patiently);
   await awaitCommits();
-  return holder;
 }
 
-test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the holder`, async () => {
+test('pgbench sees no I/O error and loses no commit in kills and power losses', async () => {
   const [first] = members as [LoopbackMember];
   await first.call('volume-create', { name: 'db', size: 2 ** 30, durability: 'replicated' });
-  const input = JSON.stringify(await first.call('volume-export', { volume: 'db' }));
+  // A taken export gets write-back, as a mount by name does.
+  const exported = await first.call('volume-export', { volume: 'db', take: {} });
+  const addresses = members.slice(1).map((member) => new URL(member.url('nbd')).host);
+  const input = JSON.stringify({ ...exported, addresses });
   const mount = () => runOk(launcher, ['volume', 'mount', '-', disk()], { ...patiently, input });
   await mount();
   fs.writeFileSync(join(work, 'transaction'), transaction);
@@ -114,8 +153,7 @@ test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the hol
   const load = ['-n', '-f', 'transaction', '-D', 'n=0', '-c', '4', '-R', rate, '-T', '3600', '-l'];
   const bench = postgres('pgbench', ...load);
   await awaitCommits();
-  const holders: string[] = [];
-  while (holders.length < kills) holders.push(await killHolder());
+  for (const fault of faults) await survive(fault);
 
   expect(fs.readFileSync(join(work, 'log'), 'utf8')).not.toMatch(/ERROR|FATAL|PANIC|could not/);
   const [device = '', options] = (await runOk('findmnt', ['-nro', 'SOURCE,OPTIONS', disk()])).split(
@@ -124,9 +162,12 @@ test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the hol
   const errors = fs.readFileSync(`/sys/fs/ext4/${basename(device)}/errors_count`, 'utf8');
   expect([options?.slice(0, 2), Number(errors)]).toEqual(['rw', 0]);
   const postmaster = Number.parseInt(fs.readFileSync(join(data(), 'postmaster.pid'), 'utf8'), 10);
+  const holder = await victimOf('holder');
   await postgresOk('pg_ctl', '-D', data(), '-m', 'immediate', 'stop');
-  await bench;
+  await holder.kill();
   await runOk(launcher, ['volume', 'unmount', disk(), '--force'], patiently);
+  await cutPower(holder);
+  await bench;
 
   await mount();
   // The removal of its lock file was cut off too, and a zombie counts as the file's owner.
@@ -147,10 +188,10 @@ test(`pgbench sees no I/O error and loses no commit in ${kills} kills of the hol
     });
   const lost = acknowledged.filter((commit) => !stored.has(commit));
   console.log(
-    `killed ${holders.join(', ')}; ${acknowledged.length} commits acknowledged, ${stored.size} stored, ${lost.length} lost; ${Number(errors)} file system errors`,
+    `${acknowledged.length} commits acknowledged, ${stored.size} stored, ${lost.length} lost; ${Number(errors)} file system errors`,
   );
   expect(lost).toEqual([]);
-  expect(acknowledged.length).toBeGreaterThan(kills * 40);
+  expect(acknowledged.length).toBeGreaterThan(faults.length * 40);
   const sums = [
     'abalance) FROM pgbench_accounts',
     'bbalance) FROM pgbench_branches',

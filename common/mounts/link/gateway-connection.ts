@@ -10,8 +10,8 @@ import {
   option,
   optionMagic,
   optionReply,
-  requestMagic,
 } from '../../nbd/protocol.ts';
+import { requestHeader } from '../../nbd/request-header.ts';
 import type { Net } from '../../net.ts';
 import { type ExportAddress, exportNameOf } from '../export-address.ts';
 import { broken, Peer, words } from './peer.ts';
@@ -30,6 +30,8 @@ export interface GatewayConnection {
   readonly sizeBytes: number;
   /** The transmission flags. */
   readonly flags: number;
+  /** The gateway answers changes from memory, and relies on the client to resend them. */
+  readonly isWriteBack: boolean;
 }
 
 /** Includes a takeover of the volume from a failed member. */
@@ -40,7 +42,7 @@ const optionBytesMax = 65_536;
 export async function openExport(
   source: ExportAddress,
   dialing: Dialing,
-  { hasBlockStatus = false } = {},
+  { hasBlockStatus = false, canResend = false } = {},
 ): Promise<GatewayConnection> {
   let peer = await greet(dialing);
   const deadline = dialing.clock.after(openMs, () => peer.cut('the volume did not open in time'));
@@ -51,10 +53,15 @@ export async function openExport(
       await ask(peer, option.structuredReply);
       await ask(peer, option.setMetaContext, name, words(1), counted(baseAllocation));
     }
-    const replies = await ask(peer, option.go, name, Buffer.alloc(2));
+    const requests = canResend ? words(2 ** 16 + info.writeBack) : Buffer.alloc(2);
+    const replies = await ask(peer, option.go, name, requests);
     const terms = replies.find((one) => one.length === 12 && one.readUInt16BE(0) === info.export);
     if (terms === undefined) throw broken('it did not describe the export');
-    return { peer, sizeBytes: Number(terms.readBigUInt64BE(2)), flags: terms.readUInt16BE(10) };
+    const isWriteBack = replies.some(
+      (one) => one.length === 2 && one.readUInt16BE(0) === info.writeBack,
+    );
+    const sizeBytes = Number(terms.readBigUInt64BE(2));
+    return { peer, sizeBytes, flags: terms.readUInt16BE(10), isWriteBack };
   } catch (error) {
     peer.socket.destroy();
     throw error;
@@ -77,7 +84,7 @@ export async function isAnswering(dialing: Dialing): Promise<boolean> {
 
 /** Tells the gateway that its client has stopped, and is not only idle. */
 export function disconnect({ peer }: GatewayConnection): void {
-  peer.send(words(requestMagic, command.disconnect, 0, 0, 0, 0, 0));
+  peer.send(requestHeader({ type: command.disconnect }));
   peer.socket.end();
 }
 

@@ -15,6 +15,8 @@ export interface DeviceSource extends ExportAddress {
   readonly kernelNbd?: boolean | undefined;
   /** Its client is no loop device, and must see the volume's own size. */
   readonly isSizeExact?: boolean | undefined;
+  /** A second host may take the volume beside this one, so no write is ever resent. */
+  readonly mayMigrate?: boolean | undefined;
   /** Writes wait until the link gets SIGUSR2. */
   readonly holdsWrites?: boolean | undefined;
   /** When the volume is extended, the device grows, and so does its file system on this folder. */

@@ -11,9 +11,10 @@ import { returnFreeMemory } from '../../system/free-memory.ts';
 import { watchIdleMemory } from '../../system/idle-memory.ts';
 import { ExportDevice } from '../export-device.ts';
 import { growFileSystem } from '../file-system.ts';
-import { Link, type LinkRequest, type LinkStatus } from './link.ts';
+import { Link, type LinkStatus } from './link.ts';
 import { LinkFiles } from './link-files.ts';
 import { serveLocally } from './local-export.ts';
+import type { LinkRequest } from './outbox.ts';
 
 /** nbdfuse never changes its file's size. The loop device ends where the volume does. */
 const growableBytes = 2 ** 52;
@@ -30,7 +31,13 @@ let growing = Promise.resolve();
 // The first call loads koffi.
 returnFreeMemory();
 watchIdleMemory(clock);
-const link = new Link({ net, clock, source: () => files.source ?? first, onStatus });
+const link = new Link({
+  net,
+  clock,
+  source: () => files.source ?? first,
+  onStatus,
+  canResend: first.mayMigrate !== true,
+});
 // The socket's path may be too long to bind, and the status must not appear before it listens.
 process.chdir(folder);
 await net.listenPrivately(

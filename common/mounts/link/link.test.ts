@@ -8,8 +8,9 @@ import { systemNet as net } from '../../net.ts';
 import { withCode } from '../../testing/failures.ts';
 import { until } from '../../testing/until.ts';
 import { gatewaysOf, parseAddress } from '../export-address.ts';
-import { Link, type LinkRequest } from './link.ts';
+import { Link } from './link.ts';
 import { serveLocally } from './local-export.ts';
+import type { LinkRequest } from './outbox.ts';
 import { Peer, words } from './peer.ts';
 
 const sizeBytes = 4096;
@@ -19,8 +20,8 @@ async function startGateway(...errors: (number | null)[]) {
   const sockets: Socket[] = [];
   const gateway = { address: '', writes: [] as string[], mode: 'serving', sockets, flushError: 0 };
   const submit = ({ data, answer }: LinkRequest) => {
-    if (data === undefined) return answer(gateway.flushError);
-    gateway.writes.push(String(data));
+    if (data.length === 0) return answer(gateway.flushError);
+    gateway.writes.push(data.join(''));
     const [error = 0] = errors.splice(0, 1);
     if (error !== null) answer(error);
   };
@@ -56,7 +57,7 @@ async function startLink(...gateways: { address: string }[]) {
   };
   const addresses = gateways.map(({ address }) => address);
   const source = () => ({ uri: `nbd://${addresses.at(-1)}/volume.a.secret`, addresses });
-  const link = new Link({ net, clock, source, onStatus: () => {} });
+  const link = new Link({ net, clock, source, onStatus: () => {}, canResend: true });
   expect(await link.open()).toBe(true);
   const running = link.run();
   onTestFinished(() => {
@@ -67,7 +68,7 @@ async function startLink(...gateways: { address: string }[]) {
   const write = (text: string, offset = 0) =>
     new Promise<number>((answer) => {
       const header = words(requestMagic, command.write, 0, 0, 0, offset, text.length);
-      link.submit({ header, data: Buffer.from(text), answer });
+      link.submit({ header, data: [Buffer.from(text)], answer });
     });
   const expire = () => {
     const due = [...timers];
@@ -92,7 +93,7 @@ test('a write waits while the cloud is full, and other errors reach the client',
 test('only unanswered writes are sent again, also when the gateway is stopping', async () => {
   const gateway = await startGateway(0, null, errorNumber.shutdown);
   const { write } = await startLink(gateway);
-  expect(await Promise.all([write('a'), write('b'), write('c')])).toEqual([0, 0, 0]);
+  expect(await Promise.all([write('a'), write('b', 1), write('c', 2)])).toEqual([0, 0, 0]);
   expect(gateway.writes).toEqual(['a', 'b', 'c', 'b', 'c']);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Carries NBD requests to an export until each has an answer:
- *   1. It connects to the first gateway that opens the export, and sends all unanswered requests.
+ *   1. It connects to the first gateway that opens the export, and sends what the `Outbox` has.
  *      The volume's holder drops what an abandoned connection still delivers.
  *   2. A request that finds the cloud full is sent again after a pause.
  *   3. A silent connection is abandoned if its gateway no longer greets, or after a long time.
@@ -10,7 +10,8 @@
  */
 import type { Clock } from '../../clock.ts';
 import { isFailure } from '../../failure.ts';
-import { command, errorNumber, requestMagic, simpleReplyMagic } from '../../nbd/protocol.ts';
+import { command, errorNumber, simpleReplyMagic } from '../../nbd/protocol.ts';
+import { requestHeader } from '../../nbd/request-header.ts';
 import { type Net, renderAddress } from '../../net.ts';
 import { type ExportAddress, gatewaysOf } from '../export-address.ts';
 import {
@@ -19,7 +20,8 @@ import {
   isAnswering,
   openExport,
 } from './gateway-connection.ts';
-import { broken, words } from './peer.ts';
+import { type Entry, type LinkRequest, Outbox } from './outbox.ts';
+import { broken } from './peer.ts';
 
 export interface LinkStatus {
   readonly condition: 'connected' | 'full' | 'unreachable' | 'revoked' | 'outdated';
@@ -39,13 +41,8 @@ export interface LinkParts {
   /** Read before each attempt, since the addresses may change. */
   source(): ExportAddress;
   onStatus(status: LinkStatus): void;
-}
-
-/** The link replaces the cookie in its header. */
-export interface LinkRequest {
-  readonly header: Buffer;
-  readonly data: Buffer | undefined;
-  answer(error: number, data?: Buffer): void;
+  /** Asks for write-back, which a gateway grants to a volume's only possible writer. */
+  readonly canResend: boolean;
 }
 
 type Outcome = 'connected' | 'outdated' | 'denied' | 'unreachable';
@@ -66,10 +63,8 @@ export class Link {
   flags = 0;
   status: LinkStatus = { condition: 'unreachable', detail: '', sizeBytes: 0 };
   private readonly parts: LinkParts;
-  /** By cookie. The sender limits their number. */
-  private readonly unanswered = new Map<bigint, LinkRequest>();
-  private readonly refused = new Set<LinkRequest>();
-  private lastCookie = 0n;
+  private readonly outbox = new Outbox();
+  private readonly refused = new Set<Entry>();
   private connection: GatewayConnection | undefined;
   private gateway = '';
   /** The last gateway's IP address, for when names no longer resolve. */
@@ -96,24 +91,18 @@ export class Link {
       if (this.connection !== undefined) await this.serve(this.connection);
       if (hasFailed(this.status)) break;
       await this.parts.clock.sleep(this.status.condition === 'unreachable' ? pauseMs : returnMs);
-      if (this.isClosed) return;
+      if (this.hasEnded) return;
       const outcome = await this.connect(greetingMs);
       denials = outcome === 'denied' ? denials + 1 : 0;
       if (denials === denialsMax) this.report({ condition: 'revoked' });
       if (outcome === 'outdated') this.report({ condition: 'outdated' });
     }
-    for (const request of this.unanswered.values()) request.answer(errorNumber.io);
-    this.unanswered.clear();
+    this.outbox.failAll(errorNumber.io);
   }
 
   submit(request: LinkRequest): void {
-    if (hasFailed(this.status)) {
-      request.answer(errorNumber.io);
-      return;
-    }
-    request.header.writeBigUInt64BE(++this.lastCookie, 8);
-    this.unanswered.set(this.lastCookie, request);
-    this.send(request);
+    if (hasFailed(this.status)) request.answer(errorNumber.io);
+    else this.outbox.submit(request);
   }
 
   /** NBD tells an export's size only to a new connection. */
@@ -121,17 +110,24 @@ export class Link {
     this.connection?.peer.cut('reconnecting');
   }
 
+  /** The link ends once it has flushed the changes that it keeps. */
   close(): void {
     this.isClosed = true;
-    if (this.connection !== undefined) disconnect(this.connection);
+    this.continueClosing();
   }
 
-  private send(request: LinkRequest): void {
-    this.connection?.peer.send(request.header, request.data);
+  private get hasEnded(): boolean {
+    return this.isClosed && this.outbox.keptBytes === 0;
+  }
+
+  private continueClosing(): void {
+    if (!this.isClosed) return;
+    this.outbox.flush();
+    if (this.hasEnded && this.connection !== undefined) disconnect(this.connection);
   }
 
   private async connect(greetingMs: number): Promise<Outcome> {
-    const { net, clock } = this.parts;
+    const { net, clock, canResend } = this.parts;
     const source = this.parts.source();
     const gateways = [...new Set([...gatewaysOf(source), ...this.resolved])];
     gateways.sort((one, other) => Number(one === this.suspect) - Number(other === this.suspect));
@@ -139,7 +135,11 @@ export class Link {
     let isDenied = false;
     for (const gateway of gateways)
       try {
-        const connection = await openExport(source, { net, clock, gateway, greetingMs });
+        const connection = await openExport(
+          source,
+          { net, clock, gateway, greetingMs },
+          { canResend },
+        );
         if (!(await this.isCurrent(connection))) return 'outdated';
         this.adopt(gateway, connection);
         return 'connected';
@@ -158,7 +158,7 @@ export class Link {
     const deadline = this.parts.clock.after(silenceMsMax, () => peer.cut('it does not answer'));
     let isCurrent = false;
     try {
-      peer.send(words(requestMagic, command.flush, 0, 0, 0, 0, 0));
+      peer.send(requestHeader({ type: command.flush }));
       const reply = await peer.take(16);
       if (reply.readUInt32BE(0) !== simpleReplyMagic) throw broken('its reply is malformed');
       isCurrent = reply.readUInt32BE(4) !== errorNumber.notPermitted;
@@ -170,7 +170,7 @@ export class Link {
   }
 
   private adopt(gateway: string, connection: GatewayConnection): void {
-    const { peer, sizeBytes, flags } = connection;
+    const { peer, sizeBytes, flags, isWriteBack } = connection;
     const { remoteAddress: host, remotePort: port } = peer.socket;
     if (host !== undefined && port !== undefined) this.resolved = [renderAddress({ host, port })];
     this.connection = connection;
@@ -178,9 +178,9 @@ export class Link {
     this.flags = flags;
     this.suspect = '';
     this.refused.clear();
-    for (const request of this.unanswered.values()) this.send(request);
+    this.outbox.connect({ isWriteBack, send: ({ header, data }) => peer.send(header, ...data) });
     this.report({ condition: 'connected', detail: gateway, sizeBytes });
-    if (this.isClosed) disconnect(connection);
+    this.continueClosing();
   }
 
   private async serve(connection: GatewayConnection): Promise<void> {
@@ -193,35 +193,40 @@ export class Link {
       stopWatching();
       connection.peer.socket.destroy();
       this.connection = undefined;
+      this.outbox.disconnect();
     }
   }
 
   private async receive({ peer, sizeBytes }: GatewayConnection): Promise<void> {
     const reply = await peer.take(16);
-    const [error, cookie] = [reply.readUInt32BE(4), reply.readBigUInt64BE(8)];
-    const request = this.unanswered.get(cookie);
-    if (reply.readUInt32BE(0) !== simpleReplyMagic || request === undefined)
+    const error = reply.readUInt32BE(4);
+    const entry = this.outbox.find(reply.readUInt32BE(12));
+    if (reply.readUInt32BE(0) !== simpleReplyMagic || entry === undefined)
       throw broken('its reply is malformed');
     if (error === errorNumber.shutdown) throw broken('it is stopping');
     if (error === errorNumber.notPermitted && (this.flags & readOnlyFlag) === 0) {
       this.report({ condition: 'outdated' });
       throw broken('another client writes the volume');
     }
-    const { header } = request;
-    const length = header.readUInt32BE(24);
+    const { request, type, offset, length, purpose } = entry;
     // A write beyond the end gets the same error as one to a full cloud.
-    if (error === errorNumber.noSpace && Number(header.readBigUInt64BE(16)) + length <= sizeBytes) {
-      this.refused.add(request);
+    if (error === errorNumber.noSpace && offset + length <= sizeBytes) {
+      this.refused.add(entry);
       this.report({ condition: 'full' });
-      this.parts.clock.after(pauseMs, () => peer.send(header, request.data));
+      this.parts.clock.after(pauseMs, () => peer.send(request.header, ...request.data));
       return;
     }
-    const hasData = error === 0 && header.readUInt16BE(6) === command.read;
-    const data = hasData ? await peer.take(length) : undefined;
-    this.unanswered.delete(cookie);
-    if (this.refused.delete(request) && this.refused.size === 0)
+    // No client waits for these, so an error would lose writes unnoticed.
+    if (error !== 0 && purpose !== undefined) {
+      const cause = `it could not store unflushed writes (error ${error})`;
+      this.report({ condition: 'unreachable', detail: `${this.gateway}: ${cause}` });
+      throw broken(cause);
+    }
+    const data = error === 0 && type === command.read ? await peer.takePieces(length) : undefined;
+    if (this.refused.delete(entry) && this.refused.size === 0)
       this.report({ condition: 'connected' });
-    request.answer(error, data);
+    this.outbox.complete(entry, error, data);
+    this.continueClosing();
   }
 
   /** TCP would take a quarter of an hour to notice a machine that has lost power. */
@@ -231,7 +236,7 @@ export class Link {
     const { socket } = peer;
     let [heardBytes, silentMs] = [socket.bytesRead, 0];
     const look = async () => {
-      const isSilent = () => this.unanswered.size > 0 && socket.bytesRead === heardBytes;
+      const isSilent = () => this.outbox.isAwaitingAnswer && socket.bytesRead === heardBytes;
       silentMs = isSilent() ? silentMs + silenceMs : 0;
       const isGone =
         silentMs >= silenceMsMax ||
@@ -242,6 +247,8 @@ export class Link {
         return peer.cut('it does not answer');
       }
       heardBytes = socket.bytesRead;
+      // An idle link neither holds memory, nor leaves writes to the next failure of its host.
+      this.outbox.flush();
       timer = clock.after(silenceMs, look);
     };
     let timer = clock.after(silenceMs, look);

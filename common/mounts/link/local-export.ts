@@ -72,15 +72,15 @@ async function forward(peer: Peer, link: Carrier): Promise<void> {
     const dataBytes = type === command.read || type === command.write ? length : 0;
     if (header.readUInt32BE(0) !== requestMagic || dataBytes > blockSizes.max)
       throw broken('the request is malformed');
-    const data = type === command.write ? await peer.take(length) : undefined;
+    const data = type === command.write ? await peer.takePieces(length) : [];
     const cookie = [header.readUInt32BE(8), header.readUInt32BE(12)];
     const bytes = Math.max(dataBytes, blockSizes.preferred);
     unansweredBytes += bytes;
     link.submit({
       header,
       data,
-      answer: (error, read) => {
-        peer.send(words(simpleReplyMagic, error, ...cookie), read);
+      answer: (error, read = []) => {
+        peer.send(words(simpleReplyMagic, error, ...cookie), ...read);
         unansweredBytes -= bytes;
         onAnswer();
       },

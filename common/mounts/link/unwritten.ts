@@ -1,8 +1,9 @@
 /** Asks a gateway whether a volume holds any data. */
-import { chunk, command, holeStatus, replyFlagDone, requestMagic } from '../../nbd/protocol.ts';
+import { chunk, command, holeStatus, replyFlagDone } from '../../nbd/protocol.ts';
+import { requestHeader } from '../../nbd/request-header.ts';
 import type { ExportAddress } from '../export-address.ts';
 import { type Dialing, disconnect, openExport } from './gateway-connection.ts';
-import { broken, type Peer, words } from './peer.ts';
+import { broken, type Peer } from './peer.ts';
 
 const askedBytesMax = 2 ** 31;
 const answerMs = 60_000;
@@ -27,8 +28,7 @@ export async function isUnwritten(source: ExportAddress, dialing: Dialing): Prom
 
 /** The length of the hole that begins at `offset`. */
 async function holeAt(peer: Peer, offset: number, length: number): Promise<number> {
-  const position = [Math.floor(offset / 2 ** 32), offset % 2 ** 32];
-  peer.send(words(requestMagic, command.blockStatus, 0, 0, ...position, length));
+  peer.send(requestHeader({ type: command.blockStatus, offset, length }));
   const header = await peer.take(20);
   if (header.readUInt16BE(6) !== chunk.blockStatus || header.readUInt16BE(4) !== replyFlagDone)
     throw broken('it gave no block status');

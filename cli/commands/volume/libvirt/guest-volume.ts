@@ -61,7 +61,13 @@ export class GuestVolume {
     const beside = migration && (await this.makeRoom(host, migration));
     const holdsWrites = beside !== undefined;
     const address = await this.take(host, holdsWrites ? { beside } : { force: 'idle' });
-    this.link.write('source', { ...address, readOnly: false, isSizeExact: true, holdsWrites });
+    this.link.write('source', {
+      ...address,
+      readOnly: false,
+      isSizeExact: true,
+      mayMigrate: true,
+      holdsWrites,
+    });
     await this.link.start();
     const { uid, gid } = fs.statSync(qemuFolder);
     fs.chownSync(this.link.socket, uid, gid);
