@@ -125,8 +125,10 @@ export class Iscsi {
         throw error;
       this.parts.log.debug({ err: error }, 'could not prepare for iSCSI logins; retrying');
     };
+    // A member's portal does not wait for the rows, which may be unreachable at its start.
+    if (this.parts.isMember()) await this.listen().catch(postpone);
     if (!this.hasRead) await this.read().catch(postpone);
-    if (this.hasTargets || this.parts.isMember()) await this.listen().catch(postpone);
+    if (this.hasTargets) await this.listen();
     for (const key of this.portal?.targets.keys ?? [])
       this.portal?.targets.follow(key, await this.rows.find(key));
   }
