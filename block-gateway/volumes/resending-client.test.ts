@@ -1,10 +1,12 @@
 /** Write-back for a mount's link, which resends what the gateway loses. */
+import { duplexPair } from 'node:stream';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { systemNet as net, systemClock } from '#common';
 import { openExport } from '#common/mounts/link/gateway-connection';
 import { Link } from '#common/mounts/link/link';
 import { command, errorNumber } from '#common/nbd/protocol';
 import { requestHeader } from '#common/nbd/request-header';
+import { acceptRelay, openRelay } from '../routing/nbd-relay.ts';
 import { startVolumesFixture, type VolumesFixture } from '../testing/volumes-fixture.ts';
 
 let fixture: VolumesFixture;
@@ -76,6 +78,18 @@ test('only a client that offers to resend, and that nobody can write beside, get
   expect(await isWriteBack(await exportAs('plain'))).toBe(false);
   expect(await isWriteBack(await exportAs('second', { beside: 'taken' }))).toBe(false);
   expect(await isWriteBack(await exportAs('shared', { force: true }, true))).toBe(false);
+});
+
+test("a relay passes on the client's offer and the holder's answer", async () => {
+  const name = new URL((await exportAs('taken', {})).uri).pathname.slice(1);
+  for (const canResend of [true, false]) {
+    const [near, far] = duplexPair();
+    acceptRelay(fixture.nbd, far, 'gateway-2');
+    const client = { local: false, tls: false, canResend };
+    const relay = await openRelay(near, { name, client, structured: false, contexts: [] });
+    far.destroy();
+    expect(relay.mustResend === true).toBe(canResend);
+  }
 });
 
 test('a link restores the write that the gateway lost, and flushes when it closes', async () => {
