@@ -1,4 +1,4 @@
-/** The NBD servers of `pileus bench volume-costs`, each with one volume. */
+/** The NBD servers of `pileus bench volume-costs`, which it starts itself. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -47,20 +47,17 @@ export async function startPileus(
     '--allow-shared',
   ];
   await run('up', '--only', 'storage', '--port-base', `${port}`, ...layout);
-  const created = await run(
-    'volume',
-    'create',
-    'bench',
-    '--size',
-    `${spanBytes / 2 ** 20}MiB`,
-    '--json',
-  );
-  const { nbd, nbd_unix } = JSON.parse(created);
+  const create = async (name: string) =>
+    JSON.parse(
+      await run('volume', 'create', name, '--size', `${spanBytes / 2 ** 20}MiB`, '--json'),
+    );
+  // An export that has lost its volume to the socket may not write again, so each has its own.
+  const uris = { tcp: (await create('tcp')).nbd, unix: (await create('unix')).nbd_unix };
   const pids = [...withDescendants(readProcesses(), memberPids([data]))];
   return {
     name: how.disks === 1 ? 'Pileus, 1 disk' : `Pileus, ${how.disks} disks`,
     replicas: how.disks,
-    serve: ({ transport }, work) => work({ uri: transport === 'tcp' ? nbd : nbd_unix, pids }),
+    serve: ({ transport }, work) => work({ uri: uris[transport], pids }),
   };
 }
 
