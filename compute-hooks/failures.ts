@@ -1,6 +1,6 @@
 /** The compute API's errors, with Nova's messages and status codes. */
 
-import type { Failure } from '#common';
+import type { Facts, Failure } from '#common';
 import {
   entryWithMessage,
   type FailureTable,
@@ -51,10 +51,12 @@ export const computeFailure = failureFactory(computeFailures);
 export const notFound = (what: string, id: string): Failure =>
   computeFailure('not-found', { what, id });
 
-export const refused = (why: string): Failure => computeFailure('refused', { why });
+export const refused = (why: string, facts?: Facts): Failure =>
+  computeFailure('refused', { ...facts, why });
 
 export const missing = (why: string): Failure => computeFailure('missing', { why });
-export const conflicting = (why: string): Failure => computeFailure('refused-conflict', { why });
+export const conflicting = (why: string, facts?: Facts): Failure =>
+  computeFailure('refused-conflict', { ...facts, why });
 
 export const schemaInvalid = (detail: string): Failure =>
   computeFailure('schema-invalid', { detail });

@@ -76,7 +76,9 @@ function sshPrint(publicKey: string): string {
   const fields = fieldsIn(bytes);
   const expected = fieldsOf[type];
   if (fields?.[0] !== type || (expected !== undefined && fields.length !== expected))
-    throw refused(`Keypair data is invalid: failed to generate fingerprint${reasonOf(publicKey)}`);
+    throw refused(`Keypair data is invalid: failed to generate fingerprint${reasonOf(publicKey)}`, {
+      field: 'public_key',
+    });
   const hex = createHash('md5').update(bytes).digest('hex');
   return hex.match(/../g)?.join(':') ?? '';
 }

@@ -56,6 +56,7 @@ export async function refuseFurtherUndoPoint(
   if (next === undefined) return;
   throw refused(
     `Server ${serverId} has ${points.length} undo points, and no room for another. Retry after ${new Date(next.expires_at_us / 1000).toISOString()}, or delete undo points in the dashboard or with DELETE /servers/${serverId}/undo-points/ID.`,
+    { problem: 'undo-points-full' },
   );
 }
 

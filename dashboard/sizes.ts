@@ -25,6 +25,8 @@ export const sizeIn = (unit: SizeUnit, text: string): number =>
 /** The shortest text that `parseSize` reads as exactly these bytes. */
 export const sizeText = (bytes: number): string =>
   sizeUnits
-    .map((unit) => `${Number((bytes / bytesPer(unit)).toFixed(3))} ${unit}`)
+    .flatMap((unit) =>
+      [3, 6].map((digits) => `${Number((bytes / bytesPer(unit)).toFixed(digits))} ${unit}`),
+    )
     .filter((text) => parseSize(text) === bytes)
     .reduce((best, text) => (text.length < best.length ? text : best), `${bytes} B`);

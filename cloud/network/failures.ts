@@ -254,8 +254,9 @@ export function exceptionNameOf(code: string): string {
     .join('');
 }
 
-export const invalid = (sentence: string): Failure =>
-  fail('invalid-input', `Invalid input for operation: ${sentence}`);
-export const badRequest = (sentence: string): Failure => fail('http-bad-request', sentence);
+export const invalid = (sentence: string, facts?: Facts): Failure =>
+  fail('invalid-input', `Invalid input for operation: ${sentence}`, facts);
+export const badRequest = (sentence: string, facts?: Facts): Failure =>
+  fail('http-bad-request', sentence, facts);
 export const notImplemented = (what: string): Failure =>
   fail('not-implemented', `${what} is not implemented.`);

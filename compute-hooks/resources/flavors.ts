@@ -235,6 +235,7 @@ async function createFlavor(core: ComputeCore, spec: Record<string, unknown>): P
         same === undefined
           ? `Flavor with name ${row.name} already exists.`
           : `Flavor with ID ${id} already exists.`,
+      problem: 'duplicate',
     });
   }
   return row;

@@ -130,7 +130,10 @@ async function createKey(
   const { minor } = request;
   const name = spec.name.trim();
   if (!(minor >= 92 ? /^[\w @.-]+$/ : /^[\w -]+$/).test(name))
-    throw refused('Keypair data is invalid: Keypair name contains unsafe characters');
+    throw refused('Keypair data is invalid: Keypair name contains unsafe characters', {
+      problem: 'value-invalid',
+      field: 'name',
+    });
   if (spec.public_key === undefined && minor >= 92)
     throw schemaInvalid("Invalid input for field 'keypair': 'public_key' is a required property");
   const userId = ownerOf(request, spec.user_id);
@@ -163,7 +166,7 @@ async function createKey(
       .onConflict((conflict) => conflict.columns(['user_id', 'name']).doNothing())
       .executeTakeFirst();
     if (inserted.numInsertedOrUpdatedRows !== 1n)
-      throw conflicting(`Key pair '${name}' already exists.`);
+      throw conflicting(`Key pair '${name}' already exists.`, { problem: 'duplicate' });
   });
   return {
     status: minor >= 2 ? 201 : 200,

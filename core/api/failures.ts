@@ -1,6 +1,7 @@
 /** Maps failures to HTTP errors: by a table per service, or by kind for those of lower layers. */
 import { STATUS_CODES } from 'node:http';
 import { type Facts, Failure, type FailureKind, isFailure } from '#common';
+import { errorSummary } from './error-summary.ts';
 
 export interface FailureEntry {
   readonly kind: FailureKind;
@@ -64,8 +65,10 @@ export const genericFailures = {
   'not-implemented': entryWithMessage('invalid', 501),
 } as const;
 
-const statement = (code: 'invalid' | 'missing' | 'conflict') => (why: string) =>
-  new Failure(code, code, why, { facts: { why }, worded: true });
+const statement =
+  (code: 'invalid' | 'missing' | 'conflict') =>
+  (why: string, facts: Facts = {}) =>
+    new Failure(code, code, why, { facts: { ...facts, why }, worded: true });
 
 export const invalid = statement('invalid');
 export const missing = statement('missing');
@@ -178,6 +181,8 @@ export interface RenderedFailure {
   readonly status: number;
   readonly message: string;
   readonly body: unknown;
+  /** The value of `errorHeader`. */
+  readonly summary: string;
 }
 
 export function failureOf<T extends FailureTable>(
@@ -226,7 +231,11 @@ interface Wording {
 export function renderFailure(dialect: Dialect, error: unknown): RenderedFailure {
   const { status, message, code, facts = {} } = wordingOf(dialect, error);
   const title = STATUS_CODES[status] ?? 'Error';
-  return { status, message, body: dialect.body({ status, title, message, code, facts }) };
+  const body = dialect.body({ status, title, message, code, facts });
+  const cause = isFailure(error) ? error.cause : undefined;
+  // A service that rewords a failure, such as that of a quota, keeps its code.
+  const inner = isFailure(cause) && cause.code === code ? cause.facts : {};
+  return { status, message, body, summary: errorSummary(code, { ...inner, ...facts }) };
 }
 
 function wordingOf(dialect: Dialect, error: unknown): Wording {

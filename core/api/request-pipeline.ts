@@ -16,6 +16,7 @@ import { type AuditParts, RequestAudit } from './audit/request-audit.ts';
 import { apiBounds } from './bounds.ts';
 import type { Creations } from './creations/creations.ts';
 import { findCreated } from './creations/find-created.ts';
+import { errorHeader } from './error-summary.ts';
 import { commonFailure, type Dialect, failureOf, renderFailure } from './failures.ts';
 import { type InProcessCall, isInProcessCall } from './in-process-calls.ts';
 import { acceptJson } from './json-body.ts';
@@ -413,6 +414,7 @@ export class RequestPipeline<C extends Caller> {
         'request failed',
       );
     this.head(reply, request);
+    reply.header(errorHeader, rendered.summary);
     if (rendered.status === 401)
       reply.header('WWW-Authenticate', `Keystone uri="${this.originOf(request)}"`);
     if (isFailure(error) && error.code === 'rate-limited')

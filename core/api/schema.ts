@@ -48,7 +48,8 @@ export function bodyCheckOf(schema: TSchema): BodyCheck {
     return {
       detail: wordingOf(first, body),
       at: property === undefined ? instancePath : `${instancePath}/${escaped(String(property))}`,
-      keyword,
+      // To a user, a blank text is an empty one.
+      keyword: keyword === 'pattern' && params.pattern === '\\S' ? 'blank' : keyword,
       wanted: typeof expected === 'number' || typeof expected === 'string' ? expected : undefined,
     };
   };

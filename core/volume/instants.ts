@@ -32,5 +32,6 @@ export async function retainedInstant(
   if (atMs >= oldestMs && atMs <= nowMs) return atMs;
   throw volumeFailure('invalid-input', {
     why: `Volume ${volumeId} has no history for ${text.slice(0, 64)}. Choose a time between ${timeOf(Math.ceil(oldestMs) * 1000)}Z and now.`,
+    problem: 'no-history',
   });
 }

@@ -36,6 +36,7 @@ export async function refuseReimage(
   if (await hasSnapshots(transaction, volume.id))
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
+      problem: 'has-snapshots',
     });
   await refuseUndoPoints(core, volume.id);
   await refuseWhileCloning(transaction, 'source_volid', volume.id);

@@ -59,6 +59,7 @@ export async function refuseFullUndoSpace(core: VolumeCore, volumeId: string): P
   if (report?.space === undefined || report.space.pinnedBytes < sizes * report.sizeBytes) return;
   throw volumeFailure('refused-conflict', {
     why: `The undo points of volume ${volumeId} hold ${sizesMax} times its size, so a revert has no room for another. ${remedyOf(volumeId, points[0])}`,
+    problem: 'undo-points-full',
   });
 }
 
@@ -68,6 +69,7 @@ export async function refuseUndoPoints(core: VolumeCore, volumeId: string): Prom
   if (last === undefined) return;
   throw volumeFailure('invalid-volume', {
     why: `Volume ${volumeId} has undo points, which would be lost with its content. ${remedyOf(volumeId, last)}`,
+    problem: 'has-undo-points',
   });
 }
 

@@ -52,7 +52,8 @@ export async function whyInUse({ engine }: VolumeCore, id: string, change: Chang
 
 export async function refuseClients(core: VolumeCore, id: string, change: Change): Promise<void> {
   const why = await whyInUse(core, id, change);
-  if (why !== undefined) throw volumeFailure(refusals[change], { why });
+  if (why !== undefined)
+    throw volumeFailure(refusals[change], { why, problem: 'volume-has-client' });
 }
 
 /** Like `refuseClients`, but allows readers. */
@@ -63,7 +64,10 @@ export async function refuseWriters(
 ): Promise<void> {
   const [writer] = await engine.writers(id);
   if (writer !== undefined)
-    throw volumeFailure(refusals[change], { why: whyWritten(id, change, writer) });
+    throw volumeFailure(refusals[change], {
+      why: whyWritten(id, change, writer),
+      problem: 'volume-has-client',
+    });
 }
 
 /** Before a reservation, which refuses a volume with attachments by itself. */
@@ -71,7 +75,7 @@ export async function refuseOtherClient(core: VolumeCore, row: VolumeRow): Promi
   if (row.multiattach === 1) return;
   const why = await whyInUse(core, row.id, 'attached');
   if (why !== undefined && (await volumeDetailsOf(core.db, row)).status === 'available')
-    throw volumeFailure(refusals.attached, { why });
+    throw volumeFailure(refusals.attached, { why, problem: 'volume-has-client' });
 }
 
 /** Allows stopped servers, and exports. The volume need not have a row. */
@@ -80,19 +84,23 @@ export async function refuseHolders(
   id: string,
   { change, transaction }: { readonly change: Change; readonly transaction?: Tx },
 ): Promise<void> {
-  const refusal = (cause: string) =>
-    volumeFailure(refusals[change], { why: `Volume ${id} cannot be ${change}, because ${cause}` });
+  const refusal = (problem: string, cause: string) =>
+    volumeFailure(refusals[change], {
+      why: `Volume ${id} cannot be ${change}, because ${cause}`,
+      problem,
+    });
   const servers = await core.serversOf(id, transaction);
   const live = servers.find(({ state }) => state !== 'stopped');
   if (live !== undefined)
     throw refusal(
+      'volume-has-server',
       `server ${live.id} is ${live.state}. ${live.state === 'suspended' ? 'Resume it, and stop' : 'Stop'} it with: openstack server stop ${live.id}`,
     );
   const rows = await findRows(transaction ?? core.db, 'volume_attachment', { volume_id: id });
   const row = rows.find(
     (one) => !isExport(one) && one.mode === 'rw' && !servers.some(({ id }) => id === one.server_id),
   );
-  if (row !== undefined) throw refusal(`it ${whyHeld(row)}`);
+  if (row !== undefined) throw refusal('volume-has-attachment', `it ${whyHeld(row)}`);
 }
 
 export function whyHeld(row: AttachmentRow): string {

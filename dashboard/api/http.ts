@@ -30,6 +30,9 @@ export class Problem extends Error {
   }
 }
 
+/** A server's error response. `textOf` words it from its code and facts. */
+export class Refusal extends Problem {}
+
 export const hasStatus = (error: unknown, status: number): boolean =>
   error instanceof Problem && error.status === status;
 
@@ -195,7 +198,7 @@ async function sendChecked(path: string, options: Call): Promise<Response> {
   // A password change answers 401 to a wrong current password.
   if (status === 401 && path.startsWith('/api/') && !/^\/api\/identity\/.*\/password$/.test(path))
     isLocked.value = true;
-  throw problemOf(status, await answer.text(), requestId);
+  throw problemOf(status, await answer.text(), requestId, answer.headers.get('X-Pileus-Error'));
 }
 
 /** `randomUUID` is available only in secure contexts. */
@@ -230,9 +233,15 @@ interface ErrorBody {
   readonly reason?: string;
 }
 
-/** Each service has its own error format. */
-export function problemOf(status: number, text: string, requestId: string | null): Problem {
-  const more = { status, ...(requestId === null ? {} : { requestId }) };
+/** Each service has its own error format. All but the object store also send a `summary`. */
+export function problemOf(
+  status: number,
+  text: string,
+  requestId: string | null,
+  summary: string | null = null,
+): Problem {
+  const facts: Facts = Object.fromEntries(new URLSearchParams(summary ?? ''));
+  const more = { status, facts, ...(requestId === null ? {} : { requestId }) };
   try {
     const body = JSON.parse(text) as Record<string, unknown>;
     const parts = [body.faultstring, ...Object.values(body)];
@@ -241,15 +250,15 @@ export function problemOf(status: number, text: string, requestId: string | null
     );
     const sentence = parts.find((part) => typeof part === 'string');
     const message = detail?.message ?? detail?.reason ?? detail?.cause ?? sentence ?? text;
-    const code = detail?.code ?? detail?.cause;
-    return new Problem(message, { ...more, ...(typeof code === 'string' ? { code } : {}) });
+    const code = detail?.cause ?? facts.code ?? detail?.code;
+    return new Refusal(message, { ...more, ...(typeof code === 'string' ? { code } : {}) });
   } catch {
     // Not JSON: an S3 error document, Swift's HTML, a plain sentence, or nothing.
     const markup = text.startsWith('<')
       ? new DOMParser().parseFromString(text, 'text/html')
       : undefined;
     const message = markup?.querySelector('message, p')?.textContent ?? text;
-    return new Problem(message || `HTTP ${status}`, {
+    return new Refusal(message || `HTTP ${status}`, {
       ...more,
       code: markup?.querySelector('code')?.textContent ?? '',
       facts: Object.fromEntries(

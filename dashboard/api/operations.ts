@@ -19,7 +19,7 @@ export interface Operation {
   readonly resource_id: string | null;
   readonly step_number: number;
   readonly step_count: number;
-  readonly error: { readonly message: string } | null;
+  readonly error: { readonly code: string; readonly message: string } | null;
   readonly created_at: string;
 }
 

@@ -18,6 +18,6 @@ export async function inSteps(all: readonly (Step | false)[]): Promise<void> {
     } catch (cause) {
       if (at === 0) throw cause;
       const state = w.partlyDone(labels(steps.slice(0, at)), labels(steps.slice(at)));
-      throw new Error(`${textOf(cause).replace(/[^.]$/, '$&.')} ${state}`, { cause });
+      throw new Error(`${textOf(cause)} ${state}`, { cause });
     }
 }

@@ -17,7 +17,8 @@ import { notify, textOf } from './toasts.tsx';
 interface FormProps {
   readonly button: string;
   readonly submit: () => Promise<unknown>;
-  readonly errors?: Readonly<Record<string, RegExp>>;
+  /** For each field, the API's fields and error codes that are about it; `*` is any refusal. */
+  readonly errors?: Readonly<Record<string, readonly string[]>>;
   /** A toast that confirms success, where the page would not show it. */
   readonly success?: string;
   readonly disabled?: boolean;
@@ -49,13 +50,8 @@ export function Form({
       await submit();
       if (success !== undefined) notify(success);
     } catch (error) {
-      const message = textOf(error);
-      const field =
-        error instanceof Problem &&
-        error.status >= 400 &&
-        error.status < 500 &&
-        Object.keys(errors).find((name) => errors[name]?.test(message));
-      failure.value = field ? new FieldError(field, message) : error;
+      const field = fieldOf(error, errors);
+      failure.value = field ? new FieldError(field, textOf(error)) : error;
     } finally {
       isBusy.value = false;
       touchAll();
@@ -90,6 +86,14 @@ export function Form({
       </div>
     </form>
   );
+}
+
+export const nameErrors = ['name', 'duplicate'];
+
+function fieldOf(error: unknown, errors: NonNullable<FormProps['errors']>): string | undefined {
+  if (!(error instanceof Problem) || error.status < 400 || error.status >= 500) return undefined;
+  const keys = ['*', error.code, error.facts.field];
+  return Object.keys(errors).find((name) => errors[name]?.some((key) => keys.includes(key)));
 }
 
 function FormProblem({ error }: { readonly error: unknown }) {
@@ -159,7 +163,7 @@ function NamePrompt({ title, initial, submit }: NamePromptProps) {
     <FormDialog
       title={title}
       kind="middle"
-      errors={{ name: /name|exists/i }}
+      errors={{ name: nameErrors }}
       submit={() => submit(name)}
     >
       <Field label={w.name} hint={w.hints.name} {...bind('name')} focus required />

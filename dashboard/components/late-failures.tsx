@@ -3,10 +3,12 @@
  * shown on every page of the browser that sent the request, on its resource's page, and to its user
  * on the list of such resources.
  */
+
 import { useEffect, useRef } from 'preact/hooks';
 import { failedOperations, type Operation, requested } from '../api/operations.ts';
 import { currentSession } from '../api/session.ts';
 import { formatDateTime, w } from '../i18n/index.ts';
+import { failureText } from '../i18n/problem-text.ts';
 import { useCollection } from '../live/collection.ts';
 import { rememberedIds } from '../live/remembered.ts';
 import { currentLocation } from '../routes.ts';
@@ -77,9 +79,7 @@ function LateFailure({ operation }: { readonly operation: Operation }) {
           </strong>{' '}
           <OperationState of={operation} />
         </p>
-        <p>
-          <bdi>{error?.message}</bdi>
-        </p>
+        <p>{error && failureText(error)}</p>
         <small>
           {formatDateTime(created_at)}
           {request_id && ` · ${w.requestId(request_id)}`}

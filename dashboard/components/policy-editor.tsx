@@ -36,7 +36,7 @@ export function PolicyEditor({ stored, save, templates = {} }: PolicyEditorProps
     <Form
       button={p.buckets.setPolicy}
       success={w.saved}
-      errors={{ text: /./ }}
+      errors={{ text: ['*'] }}
       disabled={error !== undefined}
       submit={() => save(text)}
       secondary={

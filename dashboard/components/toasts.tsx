@@ -1,9 +1,9 @@
 /** Toasts: confirmations, failures, and actions that can still be undone. */
 
 import { signal } from '@preact/signals';
-import { Problem } from '../api/http.ts';
-import { inlineName, w } from '../i18n/index.ts';
-import { knownName } from '../live/collection.ts';
+import { Problem, Refusal } from '../api/http.ts';
+import { w } from '../i18n/index.ts';
+import { problemText } from '../i18n/problem-text.ts';
 import { Icon } from './icon.tsx';
 
 interface Note {
@@ -30,31 +30,15 @@ function remove(id: number): void {
   notes.value = notes.value.filter((note) => note.id !== id);
 }
 
-/** Some OpenStack messages begin with one, such as `VolumeSizeExceedsAvailableQuota: `. */
-const exceptionName = /^(?:[A-Z][a-z]+){3,}: /;
-
 export function notify(text: string): void {
   const note = add({ text, isFailure: false });
   setTimeout(() => remove(note), successMs);
 }
 
-/** The APIs keep OpenStack's wording, which names policy rules, JSON paths and IDs. */
-const byPolicy =
-  /^Policy doesn't allow|disallowed by policy|^You are not authorized to|^RBAC Authorization/;
-const fieldPath = /^(?:Invalid input: )?Invalid input for field '(?:[^']*\/)?([^'/]+)': /;
-const ids = /\b[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\b/g;
-
 export function textOf(error: unknown): string {
-  if (!(error instanceof Problem)) return error instanceof Error ? error.message : String(error);
-  if (error.code === 'unreachable') return w.noConnection;
-  if (error.status === 403 && byPolicy.test(error.message)) return w.notAllowed;
-  return error.message
-    .replace(exceptionName, '')
-    .replace(fieldPath, (_, field: string) => `${w.invalidField(field.replaceAll('_', ' '))} `)
-    .replace(ids, (id) => {
-      const name = knownName(id);
-      return name ? inlineName(name) : id;
-    });
+  if (error instanceof Refusal) return problemText(error);
+  if (error instanceof Problem && error.code === 'unreachable') return w.noConnection;
+  return error instanceof Error ? error.message : String(error);
 }
 
 export function report(error: unknown): void {

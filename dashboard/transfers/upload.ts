@@ -31,7 +31,12 @@ export function upload(
       else if (status < 300) resolve(request.getResponseHeader('ETag') ?? '');
       else
         reject(
-          problemOf(status, responseText, request.getResponseHeader('X-Openstack-Request-Id')),
+          problemOf(
+            status,
+            responseText,
+            request.getResponseHeader('X-Openstack-Request-Id'),
+            request.getResponseHeader('X-Pileus-Error'),
+          ),
         );
     });
     request.send(body);

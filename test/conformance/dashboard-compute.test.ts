@@ -134,7 +134,7 @@ test('the volume and the floating IP of a deleted server can be used again', asy
 
 test('a refused volume size is explained at its field', async () => {
   await person.show('volumes?new');
-  await person.submit({ Name: 'huge', Size: '5000' }, /^Requested volume.*quota/);
+  await person.submit({ Name: 'huge', Size: '5000' }, /quota of volume storage is [\d.,]+ [GT]iB/);
   expect(await person.field('Size').getAttribute('aria-invalid')).toBe('true');
   expect(person.faults.splice(0)).toEqual([expect.stringContaining('413')]);
 });

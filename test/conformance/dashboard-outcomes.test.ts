@@ -158,13 +158,14 @@ test('a volume that the server refuses does not remain, and the error has no ID'
   const id = await idOf(servers, 'web');
   await open('web');
   const message = `Instance ${id} is locked`;
+  const headers = { 'X-Pileus-Error': 'code=locked' };
   await person.page.route('**/os-volume_attachments', (route) =>
     route.request().method() === 'POST'
-      ? route.fulfill({ status: 409, json: { conflictingRequest: { message } } })
+      ? route.fulfill({ status: 409, headers, json: { conflictingRequest: { message } } })
       : route.continue(),
   );
   await person.button('Add volume').click();
-  await sees(/^Instance .web. is locked/);
+  await sees(/^The server is locked\./);
   await until(async () => expect(await list('/volume/v3/volumes')).toEqual([]));
 });
 
@@ -221,7 +222,7 @@ test('a port is opened for one server alone, and Allow SSH opens no other', asyn
 
 test('quotas are checked before one is saved, and sizes come back as typed', async () => {
   await person.show('projects?new');
-  await person.submit({ Name: ' ' }, /^Invalid name: " " must not be blank/);
+  await person.submit({ Name: ' ' }, /^Enter a value that is not blank\.$/);
   await person.submit({ Name: 'shop' });
   const path = `/compute/v2.1/os-quota-sets/${await idOf('/identity/v3/projects', 'shop')}`;
   const before = await client.call('GET', path);

@@ -9,6 +9,7 @@ test.each([
   ['500M', '500 MiB'],
   ['1024 MiB', '1 GiB'],
   ['٢٫٥', '2.5 GiB'],
+  ['1.2345', '1.2345 GiB'],
   ['1234567 B', '1234567 B'],
   ['0', '0 B'],
 ])('%j is shown as %s, which is the same size', (typed, shown) => {

@@ -15,6 +15,7 @@ function refusal(name: string, value: unknown, expected: string): Failure {
   const problem = value == null ? 'Mandatory field missing.' : `Value should be ${expected}`;
   return invalid(
     `Invalid input for field/attribute ${name}. Value: '${shown.slice(0, 100)}'. ${problem}`,
+    { problem: 'value-invalid', field: name },
   );
 }
 

@@ -1,6 +1,7 @@
 /** Validates a whole tree after each change, and fills in dependent defaults. */
 
 import { canonicalIp, containsIp, versionOf } from '#cloud/network';
+import type { Facts } from '#common';
 import { conflict } from '#core/api';
 import { ensureValid, notImplemented } from '../failures.ts';
 import { socketOf } from './editor.ts';
@@ -61,7 +62,11 @@ export function validate(tree: Tree): void {
   const ports = tree
     .all('listener')
     .map((one) => `${one.protocol === 'UDP' ? 'UDP' : 'TCP'} port ${one.protocol_port}`);
-  refuseDuplicates(ports, (port) => `Another listener on this load balancer already uses ${port}.`);
+  refuseDuplicates(
+    ports,
+    (port) => `Another listener on this load balancer already uses ${port}.`,
+    { field: 'protocol_port' },
+  );
   const monitored = tree.all('healthmonitor').map((one) => one.pool_id);
   refuseDuplicates(
     monitored,
@@ -70,10 +75,14 @@ export function validate(tree: Tree): void {
   checkMembers(tree);
 }
 
-function refuseDuplicates(keys: readonly string[], message: (key: string) => string): void {
+function refuseDuplicates(
+  keys: readonly string[],
+  message: (key: string) => string,
+  facts?: Facts,
+): void {
   const seen = new Set<string>();
   for (const key of keys) {
-    if (seen.has(key)) throw conflict(message(key));
+    if (seen.has(key)) throw conflict(message(key), facts);
     seen.add(key);
   }
 }
@@ -151,6 +160,7 @@ function checkMembers(tree: Tree): void {
       (one) => `Pool ${tree.get('pool', one.pool_id).id} already has a member at ${socketOf(one)}.`,
     ),
     String,
+    { field: 'address' },
   );
   const byPool = Map.groupBy(members, (one) => one.pool_id);
   const count = (pools: readonly Pool[]): number =>

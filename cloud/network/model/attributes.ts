@@ -110,7 +110,10 @@ export function readValue(name: string, read: Reader, value: unknown): unknown {
     return read(value);
   } catch (error) {
     if (error instanceof InvalidValue)
-      throw badRequest(`Invalid input for ${name}. Reason: ${error.message}.`);
+      throw badRequest(`Invalid input for ${name}. Reason: ${error.message}.`, {
+        problem: 'value-invalid',
+        field: name,
+      });
     throw error;
   }
 }

@@ -96,7 +96,10 @@ const prefix: Reader = (value) => {
   if (value === null || value === '') return null;
   const cidr = typeof value === 'string' ? parseCidr(value) : undefined;
   if (cidr === undefined)
-    throw fail('invalid-input', `The value ${String(value).slice(0, 64)} is not in CIDR format.`);
+    throw fail('invalid-input', `The value ${String(value).slice(0, 64)} is not in CIDR format.`, {
+      problem: 'value-invalid',
+      field: 'remote_ip_prefix',
+    });
   return String(value).includes('/') ? value : `${value}/${cidr.prefixLength}`;
 };
 

@@ -58,7 +58,9 @@ async function groupViews(
 async function createGroup(core: NetworkCore, tx: Tx, values: Input): Promise<SecurityGroup> {
   const input = values as unknown as SecurityGroup;
   if (input.name.toLowerCase() === 'default')
-    throw fail('security-group-default-already-exists', 'Default security group already exists.');
+    throw fail('security-group-default-already-exists', 'Default security group already exists.', {
+      problem: 'duplicate',
+    });
   await ensureDefaultGroup(core, tx, input.project_id);
   const group = await insertCounted(core, tx, 'security_group', values);
   await addEgress(core, tx, group);
@@ -78,7 +80,11 @@ async function updateGroup(
         'Updating default security group not allowed.',
       );
     if (String(values.name).toLowerCase() === 'default')
-      throw fail('security-group-default-already-exists', 'Default security group already exists.');
+      throw fail(
+        'security-group-default-already-exists',
+        'Default security group already exists.',
+        { problem: 'duplicate' },
+      );
   }
   const used = await core.list(tx, 'port', { by: { security_group: before.id } });
   if (values.stateful !== undefined && values.stateful !== before.stateful && used.length > 0)

@@ -226,6 +226,7 @@ async function checkFree(core: NetworkCore, tx: Tx, network: Network, spec: stri
   if (other !== undefined)
     throw invalid(
       `Requested subnet with cidr: ${spec} for network: ${network.id} overlaps with another subnet.`,
+      { problem: 'subnet-overlaps', field: 'cidr' },
     );
 }
 
@@ -262,9 +263,15 @@ function checkModes(input: Partial<Subnet>, version: 4 | 6, text: string): void 
 function checkShape(subnet: Subnet): void {
   const prefix = cidrOf(subnet.cidr);
   if (subnet.enable_dhcp && prefix.version === 4 && prefix.prefixLength > 30)
-    throw invalid('Subnet with CIDR prefix length of 31 or 32 cannot enable DHCP: use --no-dhcp.');
+    throw invalid('Subnet with CIDR prefix length of 31 or 32 cannot enable DHCP: use --no-dhcp.', {
+      problem: 'subnet-too-small',
+      field: 'cidr',
+    });
   if (prefix.first >> 28n === 0xen && prefix.version === 4)
-    throw invalid(`Multicast IP subnet is not supported if enable_dhcp is True.`);
+    throw invalid(`Multicast IP subnet is not supported if enable_dhcp is True.`, {
+      problem: 'value-invalid',
+      field: 'cidr',
+    });
   if (subnet.gateway_ip !== null) {
     const gateway = parseIp(subnet.gateway_ip);
     if (gateway === undefined || gateway.version !== prefix.version)

@@ -1,6 +1,8 @@
 /** Arabic texts of the frame, the home page and the shared components. */
 import type { Words } from '../en/main.ts';
 
+import { errors } from './errors.ts';
+
 export const words: Words = {
   hints: {
     name: 'أي اسم تتعرّف به عليه.',
@@ -25,8 +27,7 @@ export const words: Words = {
   deleted: (name) => `سيُحذف ${name} بعد لحظات.`,
   requestId: (id) => `معرّف الطلب: ${id}`,
   tryAgain: 'المحاولة مجددًا',
-  notAllowed: 'دورك في هذا المشروع لا يسمح بذلك. راجع أحد المسؤولين.',
-  invalidField: (field) => `قيمة غير صالحة للحقل ${field}:`,
+  errors,
   partlyDone: (done, left) => `تم: ${done}. لم يتم: ${left}. أرسل مرة أخرى للمتابعة.`,
   sizes: {
     invalid: 'أدخل حجمًا مع وحدته، مثل \u206610 GiB\u2069.',

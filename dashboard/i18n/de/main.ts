@@ -1,6 +1,8 @@
 /** German texts of the frame, the home page and the shared components. */
 import type { Words } from '../en/main.ts';
 
+import { errors } from './errors.ts';
+
 export const words: Words = {
   hints: {
     name: 'Ein beliebiger Name, an dem Sie es erkennen.',
@@ -25,9 +27,7 @@ export const words: Words = {
   deleted: (name) => `${name} wird gleich gelöscht.`,
   requestId: (id) => `Anfrage-ID: ${id}`,
   tryAgain: 'Erneut versuchen',
-  notAllowed:
-    'Ihre Rolle in diesem Projekt erlaubt das nicht. Wenden Sie sich an einen Administrator.',
-  invalidField: (field) => `Ungültige Angabe für ${field}:`,
+  errors,
   partlyDone: (done, left) =>
     `Erledigt: ${done}. Nicht erledigt: ${left}. Senden Sie erneut ab, um fortzufahren.`,
   sizes: {

@@ -1,4 +1,6 @@
 /** English texts of the frame, the home page and the shared components. */
+import { errors } from './errors.ts';
+
 export const words = {
   hints: {
     name: 'Any name by which you will recognize it.',
@@ -23,8 +25,7 @@ export const words = {
   deleted: (name: string) => `Deleting ${name}.`,
   requestId: (id: string) => `Request ID: ${id}`,
   tryAgain: 'Retry',
-  notAllowed: 'Your role in this project does not allow this. Ask an administrator.',
-  invalidField: (field: string) => `Invalid ${field}:`,
+  errors,
   partlyDone: (done: string, left: string) =>
     `Done: ${done}. Not done: ${left}. Submit again to continue.`,
   sizes: {

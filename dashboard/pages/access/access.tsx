@@ -20,7 +20,7 @@ import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Field, tomorrow, useFields } from '../../components/fields.tsx';
-import { FormDialog } from '../../components/form.tsx';
+import { FormDialog, nameErrors } from '../../components/form.tsx';
 import { Page, Tabs } from '../../components/layout.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
@@ -131,7 +131,7 @@ function NewCredential() {
     <FormDialog
       title={w.forms.credential}
       submit={submit}
-      errors={{ name: /name|duplicate/i, expires: /expir/i }}
+      errors={{ name: nameErrors, expires: ['expires_at'] }}
     >
       <Field label={w.name} hint={p.access.programsWhy} {...bind('name')} focus required />
       <Field
@@ -174,7 +174,7 @@ function NewKeyPair() {
   return (
     <FormDialog
       title={p.access.createKeyPair}
-      errors={{ name: /name|exists/i, publicKey: /key/i }}
+      errors={{ name: nameErrors, publicKey: ['public_key'] }}
       submit={() =>
         publicKey.trim() ? createKeyPair(name, publicKey.trim()) : generateKeyPair(name)
       }

@@ -48,7 +48,13 @@ export function Account() {
           />
         </Card>
         <Card title={p.access.changePassword} hint={p.access.logInAgain}>
-          <Form button={p.access.changePassword} submit={submit} errors={{ password: /password/i }}>
+          <Form
+            button={p.access.changePassword}
+            submit={submit}
+            errors={{
+              password: ['password', 'password-weak', 'password-used', 'password-too-long'],
+            }}
+          >
             <Field
               label={p.access.currentPassword}
               hint={p.hints.currentPassword}

@@ -109,7 +109,7 @@ export function NewIamUser({ bucket: chosen }: { readonly bucket?: string }) {
       title={p.access.createIamUser}
       submit={submit}
       disabled={all === undefined && chosen === undefined}
-      errors={{ name: /name|exists/i }}
+      errors={{ name: ['EntityAlreadyExists', 'ValidationError'] }}
     >
       <LoadProblem of={buckets} />
       <Field label={w.name} hint={p.hints.iamName} {...bind('name')} focus required />

@@ -13,7 +13,7 @@ import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, tomorrow, useFields } from '../../components/fields.tsx';
-import { FormDialog } from '../../components/form.tsx';
+import { FormDialog, nameErrors } from '../../components/form.tsx';
 import { ResourceName } from '../../components/name.tsx';
 import { State } from '../../components/state.tsx';
 import { Table, textColumn, timeColumn } from '../../components/table.tsx';
@@ -79,7 +79,7 @@ export function NewS3Key() {
   return (
     <FormDialog
       title={w.forms.accessKey}
-      errors={{ name: /name/i, expires: /expir/i }}
+      errors={{ name: nameErrors, expires: ['expires_at'] }}
       submit={async () => showDialog(<Connect accessKey={await create()} />)}
     >
       <Field label={p.access.optionalName} hint={p.hints.name} {...bind('name')} focus />

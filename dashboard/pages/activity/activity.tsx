@@ -12,6 +12,7 @@ import { OperationName, OperationState } from '../../components/operation.tsx';
 import { Table, timeColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { failureText } from '../../i18n/problem-text.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { queryParam } from '../../routes.ts';
 
@@ -34,7 +35,7 @@ export function Activity() {
             cell: (row) => (
               <>
                 <OperationState of={row} />
-                {row.error && <p class="field-error">{row.error.message}</p>}
+                {row.error && <p class="field-error">{failureText(row.error)}</p>}
               </>
             ),
           },

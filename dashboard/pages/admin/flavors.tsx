@@ -5,7 +5,7 @@ import { operands } from '../../command-arguments.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
-import { FormDialog } from '../../components/form.tsx';
+import { FormDialog, nameErrors } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
 import { SizeField } from '../../components/size-field.tsx';
 import { bulkDelete, nameColumn, numberColumn, Table } from '../../components/table.tsx';
@@ -46,7 +46,7 @@ function NewFlavor() {
     <FormDialog
       title={w.forms.flavor}
       submit={submit}
-      errors={{ name: /name/i, memory: /\bram\b/i }}
+      errors={{ name: nameErrors, memory: ['ram'] }}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field

@@ -30,7 +30,7 @@ import {
   splitList,
   useFields,
 } from '../../components/fields.tsx';
-import { confirmAction, Form, FormDialog } from '../../components/form.tsx';
+import { confirmAction, Form, FormDialog, nameErrors } from '../../components/form.tsx';
 import { DetailList, Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
@@ -161,7 +161,7 @@ function NewProject() {
   };
   const shown = name || 'NAME';
   return (
-    <FormDialog title={w.forms.project} submit={submit} errors={{ name: /name|duplicate/i }}>
+    <FormDialog title={w.forms.project} submit={submit} errors={{ name: nameErrors }}>
       <Field label={w.name} hint={p.hints.projectName} {...bind('name')} focus required />
       <Field label={p.identity.with} hint={p.hints.members} {...bind('members')} />
       <RoleSelect {...bind('role')} />

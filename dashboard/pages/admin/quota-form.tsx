@@ -73,7 +73,7 @@ function QuotaForm({ project: { id, name }, stored, limits }: QuotaFormProps) {
       title={p.identity.limitsOf(name)}
       button={w.save}
       success={w.saved}
-      errors={Object.fromEntries(names.map((one) => [one, new RegExp(`\\b${one}\\b`)]))}
+      errors={Object.fromEntries(names.map((one) => [one, [one]]))}
       submit={submit}
     >
       {names.map((one) => {

@@ -17,7 +17,7 @@ import { Affected } from '../../components/affected.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Field, Select, useFields } from '../../components/fields.tsx';
-import { confirmAction, confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { confirmAction, confirmedDelete, FormDialog, nameErrors } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
 import { EnabledState } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn } from '../../components/table.tsx';
@@ -129,7 +129,7 @@ function NewUser() {
     showPassword(name, password);
   };
   return (
-    <FormDialog title={w.forms.user} submit={submit} errors={{ name: /name|duplicate/i }}>
+    <FormDialog title={w.forms.user} submit={submit} errors={{ name: nameErrors }}>
       <Field label={w.name} hint={p.hints.userName} {...bind('name')} focus required />
       <Select
         label={w.project}

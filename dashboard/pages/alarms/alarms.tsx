@@ -97,7 +97,7 @@ function NewAlarm() {
   return (
     <FormDialog
       title={p.alarms.create}
-      errors={{ url: /url|action/i }}
+      errors={{ url: ['alarm_actions'] }}
       submit={() =>
         createAlarm({
           name,

@@ -12,7 +12,11 @@ import { Collection, useCollection } from '../../live/collection.ts';
 
 const ports = new Collection<Port>(() => listNetworking('ports'));
 const portField = { type: 'number', min: 1, max: 65_535, required: true } as const;
-const errors = { path: /url_path/, certificate: /certificate/, port: /already uses/ };
+const errors = {
+  path: ['url_path'],
+  certificate: ['default_tls_container_ref'],
+  port: ['protocol_port'],
+};
 
 /** The servers with an address of this network and IP version. */
 function useCandidates(networkId: string | undefined, isIpv6: boolean) {
@@ -178,11 +182,7 @@ export function NewMember({
       member: { ...values, address, name: name ?? address },
     });
   return (
-    <FormDialog
-      title={p.balancers.addMember}
-      submit={submit}
-      errors={{ address: /address|member at/ }}
-    >
+    <FormDialog title={p.balancers.addMember} submit={submit} errors={{ address: ['address'] }}>
       <Field
         label={p.servers.address}
         hint={name ?? p.hints.memberAddress}

@@ -120,7 +120,11 @@ function NewBucket() {
         ]
       : s3api('create-bucket');
   return (
-    <FormDialog title={w.forms.bucket} submit={submit} errors={{ name: /bucket/i }}>
+    <FormDialog
+      title={w.forms.bucket}
+      submit={submit}
+      errors={{ name: ['InvalidBucketName', 'BucketAlreadyExists', 'BucketAlreadyOwnedByYou'] }}
+    >
       <Field label={w.name} hint={p.buckets.nameRules} {...bind('name')} focus required />
       {policies.length > 1 && (
         <Select

@@ -29,7 +29,7 @@ export function LifecycleForm({ bucket, stored }: BucketProps & { readonly store
       title={stored ? p.buckets.editRule : p.buckets.addRule}
       button={stored ? w.save : p.buckets.addRule}
       kind="side broad"
-      errors={{ name: /\bID\b/, tagKey: /\btags?\b/i, sizeBelow: /ObjectSize/ }}
+      errors={{ tagKey: ['InvalidTag'] }}
       submit={submit}
     >
       <div class="field-row">

@@ -129,11 +129,7 @@ function NewReplicationRule({ bucket }: BucketProps) {
   };
   const { ruleOptions: labels } = p.replication;
   return (
-    <FormDialog
-      title={p.buckets.addRule}
-      errors={{ name: /\bRule ?ID\b/i, [isOwn ? 'target' : 'arn']: /destination|ARN|target/i }}
-      submit={submit}
-    >
+    <FormDialog title={p.buckets.addRule} submit={submit}>
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Select
         label={p.replication.destination}

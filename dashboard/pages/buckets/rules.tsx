@@ -100,7 +100,7 @@ function XmlEditor({ title, stored }: { readonly title: string; readonly stored:
       kind="side broad"
       button={w.save}
       success={w.saved}
-      errors={{ text: /./ }}
+      errors={{ text: ['*'] }}
       submit={() => stored.save(text)}
     >
       <Field label="XML" hint={p.buckets.emptyDeletes} {...bind('text')} rows={24} isCode focus />

@@ -209,7 +209,6 @@ function NewCorsRule({ bucket }: BucketProps) {
   return (
     <FormDialog
       title={p.buckets.addRule}
-      errors={{ methods: /method/i, origins: /origin/i }}
       submit={() =>
         addRule(
           bucket,
@@ -248,7 +247,6 @@ function NewNotification({ bucket }: BucketProps) {
   return (
     <FormDialog
       title={p.buckets.addRule}
-      errors={{ target: /destination/i, events: /event/i }}
       submit={() =>
         addRule(
           bucket,

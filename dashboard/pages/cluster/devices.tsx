@@ -144,7 +144,11 @@ export function NewDevice({ cloud: { devices, machines } }: { readonly cloud: He
           ['pileus', 'ring', 'apply'],
         ];
   return (
-    <FormDialog title={w.forms.device} errors={{ path: /path|folder|director/i }} submit={submit}>
+    <FormDialog
+      title={w.forms.device}
+      errors={{ path: ['path', 'operator-invalid'] }}
+      submit={submit}
+    >
       {!isAlone && <p class="muted">{p.cluster.deviceOn(controller)}</p>}
       <Field
         label={p.cloud.paths}

@@ -5,7 +5,7 @@ import { deleteAction } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
-import { FormDialog } from '../../components/form.tsx';
+import { FormDialog, nameErrors } from '../../components/form.tsx';
 import { Meter, Section } from '../../components/layout.tsx';
 import { nameColumn, Table } from '../../components/table.tsx';
 import { money, w } from '../../i18n/index.ts';
@@ -55,7 +55,7 @@ function NewBudget() {
   return (
     <FormDialog
       title={p.costs.setBudget}
-      errors={{ name: /name/i, amount: /amount/i }}
+      errors={{ name: nameErrors, amount: ['amount'] }}
       submit={() => setBudget(name.trim(), amount)}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />

@@ -33,8 +33,8 @@ export function NewPrices({ corrected }: { readonly corrected?: PriceBook }) {
       disabled={books === undefined || (lines.every(({ price }) => price === '') && !yaml.value)}
       errors={
         yaml.value === undefined
-          ? { currency: /currency/, valid_from: /valid_from/ }
-          : { text: /./ }
+          ? { currency: ['currency'], valid_from: ['valid_from'] }
+          : { text: ['*'] }
       }
       submit={() => setPrices(text, corrected?.id)}
     >

@@ -147,7 +147,7 @@ function Associate({ ip }: { readonly ip: FloatingIp }) {
     <FormDialog
       title={p.server.addAddress}
       kind="middle"
-      errors={{ port: /./ }}
+      errors={{ port: ['*'] }}
       disabled={port === ''}
       submit={() => associateFloatingIp(ip.id, port)}
     >

@@ -197,7 +197,7 @@ function NewNetwork() {
       title={w.forms.network}
       submit={submit}
       disabled={!all || !used}
-      errors={{ dns: /nameserver/i, cidr: /cidr|overlap|prefix/i }}
+      errors={{ dns: ['dns_nameservers'], cidr: ['cidr'] }}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field label="CIDR" hint={p.hints.cidr} {...bind('cidr')} required />

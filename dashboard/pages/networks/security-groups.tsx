@@ -22,7 +22,7 @@ import {
   Select,
   useFields,
 } from '../../components/fields.tsx';
-import { FormDialog } from '../../components/form.tsx';
+import { FormDialog, nameErrors } from '../../components/form.tsx';
 import { isMissing, Page, PendingPage } from '../../components/layout.tsx';
 import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
@@ -59,7 +59,7 @@ function NewGroup() {
   const [group, bind] = useFields({ name: '', description: '' });
   const submit = () => createSecurityGroup(group);
   return (
-    <FormDialog title={p.networks.createGroup} submit={submit} errors={{ name: /name|exists/i }}>
+    <FormDialog title={p.networks.createGroup} submit={submit} errors={{ name: nameErrors }}>
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field label={p.stacks.description} hint={p.hints.description} {...bind('description')} />
       <Commands
@@ -181,8 +181,10 @@ export function NewGroupRule({ group }: { readonly group: SecurityGroup }) {
       title={p.buckets.addRule}
       submit={submit}
       errors={{
-        ...(!remoteGroup && { cidr: /cidr|prefix/i }),
-        ...(hasPorts && { ports: /\bport/i }),
+        ...(!remoteGroup && { cidr: ['remote_ip_prefix'] }),
+        ...(hasPorts && {
+          ports: ['security-group-invalid-port-range', 'security-group-invalid-port-value'],
+        }),
       }}
     >
       <Choice

@@ -105,7 +105,7 @@ function NewSecret() {
   return (
     <FormDialog
       title={w.forms.secret}
-      errors={{ ends: /expir/i, text: /payload/i }}
+      errors={{ ends: ['expiration'], text: ['payload'] }}
       submit={() => storeSecret(spec)}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />

@@ -117,9 +117,9 @@ function NewRule({ firewall, direction, ids }: PolicyProps & { readonly ids: rea
     <FormDialog
       title={p.security.addRule}
       errors={{
-        port: /destination_port/,
-        source: /source.(ip_)?address/,
-        destination: /destination.(ip_)?address/,
+        port: ['destination_port'],
+        source: ['source_ip_address'],
+        destination: ['destination_ip_address'],
       }}
       submit={() => addRule(firewall, direction, rule)}
     >

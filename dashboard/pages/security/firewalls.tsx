@@ -8,7 +8,7 @@ import {
 } from '../../api/functions/security.ts';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, splitList, useFields } from '../../components/fields.tsx';
-import { confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { confirmedDelete, FormDialog, nameErrors } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
 import { Price } from '../../components/price.tsx';
@@ -69,7 +69,7 @@ function NewFirewall() {
   return (
     <FormDialog
       title={p.security.createFirewall}
-      errors={{ name: /name/, open: /destination_port/ }}
+      errors={{ name: nameErrors, open: ['destination_port'] }}
       submit={() => createFirewall(name, ports, splitList(open.replaceAll('-', ':')))}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />

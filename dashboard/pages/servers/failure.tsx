@@ -3,6 +3,7 @@
 import type { Server } from '../../api/compute.ts';
 import { may } from '../../api/session.ts';
 import { inlineName, w } from '../../i18n/index.ts';
+import { quoted } from '../../i18n/problem-text.ts';
 
 /** The scheduler's message when no host has enough capacity. */
 const noRoom = /^No valid host/;
@@ -12,7 +13,9 @@ const isTooLarge = ({ fault }: Server) => noRoom.test(fault?.message ?? '');
 export const whyFailed = (server: Server): string =>
   isTooLarge(server)
     ? w.home.noCapacity(inlineName(server.flavor.original_name))
-    : (server.fault?.message ?? w.home.failed);
+    : server.fault
+      ? quoted(server.fault.message)
+      : w.home.failed;
 
 /** Links to the form for a new server, prefilled from the failed one. */
 export function CreateAgain({ server }: { readonly server: Server }) {

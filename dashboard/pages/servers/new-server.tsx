@@ -133,7 +133,7 @@ export function NewServer() {
       title={w.forms.server}
       submit={submit}
       disabled={!(spec.image && spec.flavor && spec.network && keys)}
-      errors={key === importKey ? { publicKey: /key ?pair|public.key/i } : {}}
+      errors={key === importKey ? { publicKey: ['public_key'] } : {}}
     >
       {[serverKinds, images, flavors, networks, routedNetworks, keyPairs].map((of, at) => (
         <LoadProblem key={at} of={of} />

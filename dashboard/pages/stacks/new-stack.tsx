@@ -35,7 +35,7 @@ export function NewStack() {
     <FormDialog
       title={w.forms.stack}
       kind="side broad"
-      errors={{ name: /stack name|already exists/i }}
+      errors={{ name: ['stack_name', 'stack-exists'] }}
       submit={async () => go(pathOf(await createStack(name.value, input)))}
     >
       <Field

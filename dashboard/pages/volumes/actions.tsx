@@ -99,7 +99,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
   ];
 }
 
-const errors = { size: /gigabytes|size/i };
+const errors = { size: ['size', 'new_size', 'over-quota'] };
 
 export function NewVolume() {
   const types = useCollection(volumeTypes) ?? [];

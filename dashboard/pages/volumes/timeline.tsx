@@ -213,7 +213,7 @@ function CloneAt({ volume, since }: { readonly volume: Volume; readonly since: s
       title={words.cloneAt}
       kind="middle"
       submit={() => submit().then(openClone)}
-      errors={{ time: /history/ }}
+      errors={{ time: ['no-history'] }}
     >
       <Field
         label={w.activity.begun}

@@ -50,7 +50,12 @@ export function NewSite() {
       title={p.vpn.connect}
       submit={() => createSite(site)}
       disabled={routerId === '' || !services || !interfaces}
-      errors={{ address: /peer_address/, id: /peer_id/, cidrs: /endpoints|CIDR/, psk: /psk/ }}
+      errors={{
+        address: ['peer_address'],
+        id: ['peer_id'],
+        cidrs: ['endpoints', 'peer_cidrs'],
+        psk: ['psk'],
+      }}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Select

@@ -1,5 +1,6 @@
 /** Router interfaces, added and removed by subnet (which takes the gateway IP) or by port. */
 
+import type { Facts } from '#common';
 import { cidrOf, overlaps } from '../../addresses/ip.ts';
 import { containsIp, interfaceOwner } from '../../balancing/topology.ts';
 import type { Actor } from '../../caller.ts';
@@ -39,7 +40,8 @@ export async function addInterface(
   throw bad('Either subnet_id or port_id must be specified');
 }
 
-const bad = (why: string) => fail('bad-request', `Bad router request: ${why}.`);
+const bad = (why: string, facts?: Facts) =>
+  fail('bad-request', `Bad router request: ${why}.`, facts);
 
 async function addBySubnet(
   core: NetworkCore,
@@ -53,7 +55,10 @@ async function addBySubnet(
   const network = await visibleNetwork(core, tx, subnet.network_id, actor).catch(() => {
     throw notFound('subnet', subnetId);
   });
-  if (subnet.gateway_ip === null) throw bad('Subnet for router interface must have a gateway IP');
+  if (subnet.gateway_ip === null)
+    throw bad('Subnet for router interface must have a gateway IP', {
+      problem: 'subnet-without-gateway',
+    });
   const approval = await approveSubnet(core, tx, subnet, actor);
   await checkOverlap(core, tx, router, subnet);
   const port = await insertPort(core, tx, network, {
@@ -104,12 +109,14 @@ export async function checkOverlap(
 ): Promise<void> {
   const ports = await portsOfRouter(core, tx, router.id);
   const ids = ports.flatMap((port) => port.fixed_ips.map((fixed) => fixed.subnet_id));
-  if (ids.includes(subnet.id)) throw bad(`Router already has a port on subnet ${subnet.id}`);
+  if (ids.includes(subnet.id))
+    throw bad(`Router already has a port on subnet ${subnet.id}`, { problem: 'router-connected' });
   await refuseRemoteRange(core, tx, router.id, subnet);
   for (const other of await core.list(tx, 'subnet', { ids }))
     if (overlaps(cidrOf(other.cidr), cidrOf(subnet.cidr)))
       throw bad(
         `Cidr ${subnet.cidr} of subnet ${subnet.id} overlaps with cidr ${other.cidr} of subnet ${other.id}`,
+        { problem: 'router-subnets-overlap', field: 'cidr', cidr: subnet.cidr, other: other.cidr },
       );
 }
 
