@@ -96,6 +96,8 @@ export interface VolumeInfo extends IndexEntry {
   readonly oldestMs?: number;
   /** It shares the blobs of an object. */
   readonly shares?: boolean;
+  /** The ID of its content, once that has been replaced. Until then it is the volume's ID. */
+  readonly content?: string;
   /** For a clone: the source's content ID and pin. */
   readonly parent?: { readonly volume: string; readonly snapshot: string };
 }

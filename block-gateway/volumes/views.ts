@@ -9,6 +9,7 @@ export function infoOf(head: VolumeHead): VolumeInfo {
   const { sealed = false, qos = {}, retentionS = 0, encryption, parent, hold } = head;
   return {
     id: volumeIdOf(head),
+    ...(head.contentOf === undefined ? {} : { content: head.id }),
     name,
     project,
     sizeBytes,

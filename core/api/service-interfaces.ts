@@ -107,7 +107,8 @@ export interface VolumeTermination {
 }
 
 /** An image, or a volume of the engine that holds an earlier state of the volume to reimage. */
-export type ReimageSource = ImageSource | { readonly copyOf: string };
+export type ReimageSource =
+  (ImageSource & { readonly volumeId?: string | undefined }) | { readonly copyOf: string };
 
 export interface ReimageOptions {
   readonly signal: AbortSignal;

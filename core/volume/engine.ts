@@ -57,6 +57,10 @@ export interface EngineVolume {
   readonly encryption?: EngineEncryption;
   /** The oldest readable point in time, in milliseconds since 1970. Absent without retention. */
   readonly oldestMs?: number;
+  /** The ID of its content, once that has been replaced. Until then it is the volume's ID. */
+  readonly content?: string;
+  /** For a clone: its source's content, and the pin there that holds the cloned state. */
+  readonly parent?: { readonly volume: string; readonly snapshot: string };
 }
 
 export type EngineVolumeEntry = Pick<EngineVolume, 'id' | 'name' | 'sizeBytes'>;

@@ -3,9 +3,9 @@ import type { ServerVolumes, VolumeForServer, VolumeTermination } from '#core/ap
 import { type AnyTransaction, tablesOf } from '#core/state';
 import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
 import type { Db, Tx, VolumeCore } from './core.ts';
-import { notFound } from './failures.ts';
+import { notFound, volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
-import { refuseReimage, reimageForServer } from './reimage.ts';
+import { planServerReimage, reimageForServer } from './reimage.ts';
 import { findRow, hasSnapshots } from './rows.ts';
 import { lockRowForOperation } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
@@ -59,7 +59,11 @@ export function volumesForServers(core: VolumeCore): ServerVolumes {
     checkReimage: async (volumeId, image, transaction) => {
       const volume = await findRow(reader(transaction), 'volume', volumeId);
       if (volume === undefined) throw notFound('Volume', volumeId);
-      await refuseReimage(core, reader(transaction), volume, image);
+      if (volume.operation_id !== null && volume.operation_kind === 'volume.revert')
+        throw volumeFailure('invalid-volume', {
+          why: `Volume ${volumeId} is being reverted. Retry when that has ended.`,
+        });
+      await planServerReimage(core, reader(transaction), volume, image);
     },
     reimage: (volumeId, image, options) => reimageForServer(core, { volumeId, image }, options),
   };

@@ -2,6 +2,7 @@
 
 import { Failure } from '#common';
 import type { ImageSource, ReimageOptions, ReimageSource } from '#core/api';
+import { unlessMissing } from '#core/operations';
 import { refuseWhileCloning } from './changes/readiness.ts';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
@@ -52,6 +53,40 @@ export const reimageInput = (volumeId: string, image: ReimageSource) =>
     ? { volumeId, copyOf: image.copyOf }
     : { volumeId, imageId: image.id, imageMetadata: imageMetadata(image) };
 
+/**
+ * A server's snapshots and undo points are unwritten clones of its boot volume, which keeps a pin
+ * for each. Reverting to that pin gives the same data as reimaging, and keeps all snapshots.
+ */
+async function findOwnPin(
+  core: VolumeCore,
+  volumeId: string,
+  image: ReimageSource,
+): Promise<string | undefined> {
+  const cloneId = 'copyOf' in image ? image.copyOf : image.volumeId;
+  if (cloneId === undefined) return undefined;
+  const [clone, volume] = await Promise.all(
+    [cloneId, volumeId].map((id) => unlessMissing(core.engine.get(id))),
+  );
+  const isOwn = volume !== undefined && clone?.parent?.volume === (volume.content ?? volumeId);
+  return isOwn ? clone?.parent?.snapshot : undefined;
+}
+
+/** Fails with `invalid` if the image cannot become the volume's content. */
+export async function planServerReimage(
+  core: VolumeCore,
+  transaction: Pick<Tx, 'selectFrom'>,
+  volume: VolumeRow,
+  image: ReimageSource,
+) {
+  const pin = await findOwnPin(core, volume.id, image);
+  if (pin === undefined) {
+    await refuseReimage(core, transaction, volume, image);
+    return { workflow: 'volume.reimage', input: reimageInput(volume.id, image) } as const;
+  }
+  const input = { volumeId: volume.id, snapshotId: pin, isForServer: true };
+  return { workflow: 'volume.revert', input } as const;
+}
+
 /** Reimages a stopped server's volume and waits. A retry waits for the running operation. */
 export async function reimageForServer(
   core: VolumeCore,
@@ -62,19 +97,19 @@ export async function reimageForServer(
     await check(transaction);
     const volume = await findRow(transaction, 'volume', volumeId);
     if (volume === undefined) throw volumeFailure('not-found', { what: 'Volume', id: volumeId });
-    if (volume.operation_id !== null && volume.operation_kind === 'volume.reimage')
-      return volume.operation_id;
-    await refuseReimage(core, transaction, volume, image);
+    // No other request can revert the volume of a server that is being rebuilt.
+    const isBegun = ['volume.reimage', 'volume.revert'].includes(volume.operation_kind ?? '');
+    if (volume.operation_id !== null && isBegun) return volume.operation_id;
+    const plan = await planServerReimage(core, transaction, volume, image);
     const operation = await core.operations.start(
       {
-        workflow: 'volume.reimage',
-        input: reimageInput(volumeId, image),
+        ...plan,
         projectId: volume.project_id,
         resource: { type: 'volume', id: volumeId },
       },
       transaction,
     );
-    await lockRowForOperation(transaction, 'volume', volumeId, operation.id, 'volume.reimage');
+    await lockRowForOperation(transaction, 'volume', volumeId, operation.id, plan.workflow);
     return operation.id;
   });
   const operation = await core.operations.outcome(id, signal);

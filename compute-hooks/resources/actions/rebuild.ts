@@ -148,7 +148,7 @@ async function checkReimage(
     await volumes?.checkReimage(volumeId, image, transaction);
   } catch (error) {
     if (!isFailure(error, 'invalid')) throw error;
-    throw refused(error.message);
+    throw refused(error.message, { problem: error.facts.problem });
   }
 }
 

@@ -1,4 +1,5 @@
 /** Changes of a volume in place: extending it, and reverting it to a snapshot. */
+
 import Type from 'typebox';
 import { declareWorkflow, rerunLater, unlessMissing, type Workflow } from '#core/operations';
 import { type AnyTransaction, tablesOf } from '#core/state';
@@ -9,7 +10,7 @@ import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
 import { revertWithUndo } from '../undo-points.ts';
-import { reconnectMounts } from '../writers.ts';
+import { reconnectMounts, refuseWriters } from '../writers.ts';
 import { requireVolumeRow } from './create-volume.ts';
 
 const oneVolume = { volumeId: Type.String() };
@@ -82,7 +83,11 @@ function revertWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.revert',
     input: Type.Union([
-      Type.Object({ ...oneVolume, snapshotId: Type.String() }),
+      Type.Object({
+        ...oneVolume,
+        snapshotId: Type.String(),
+        isForServer: Type.Optional(Type.Boolean()),
+      }),
       Type.Object({ ...oneVolume, atMs: Type.Number() }),
     ]),
     steps: [
@@ -92,7 +97,11 @@ function revertWorkflow(core: VolumeCore): Workflow {
         retriesMax: 5,
         run: async ({ input, operation }) => {
           const to = 'atMs' in input ? { atMs: input.atMs } : { snapshot: input.snapshotId };
-          await revertWithUndo(core, input.volumeId, to, operation.id);
+          if ('isForServer' in input) {
+            // The server has removed its guest, and keeps an undo point of its own.
+            await refuseWriters(core, input.volumeId, { change: 'reverted' });
+            await core.engine.revert(input.volumeId, to, operation.id);
+          } else await revertWithUndo(core, input.volumeId, to, operation.id);
           return undefined;
         },
       },
