@@ -42,6 +42,22 @@ test('a deletion can request that the server stay restorable', async () => {
   expect(await status(id)).toBeUndefined();
 });
 
+test('a restored server has the power state that it had', async () => {
+  const id = await make();
+  for (const [action, expected] of [
+    ['os-stop', 'SHUTOFF'],
+    ['os-start', 'ACTIVE'],
+  ] as const) {
+    await cloud.call('member', 'POST', `/servers/${id}/action`, { [action]: null });
+    await cloud.settled();
+    await remove(id, '?restorable=true');
+    await cloud.call('member', 'POST', `/servers/${id}/action`, { restore: null });
+    await cloud.settled();
+    expect(await status(id)).toBe(expected);
+  }
+  await remove(id);
+});
+
 test.each([{ shelve: null }, { rescue: null }])(
   'a server can be restored after %j, also when its deletion is repeated',
   async (action) => {

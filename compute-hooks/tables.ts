@@ -41,7 +41,7 @@ export type ServerRow = {
   readonly group_id: string | null;
   readonly groups_json: string;
   readonly hints_json: string;
-  /** The state to restore when a resize, shelving or rescue is reverted. */
+  /** The state to restore when a resize, shelving, rescue or soft deletion is reverted. */
   readonly before_json: string;
   readonly made: number;
   readonly operation_id: string | null;

@@ -59,13 +59,19 @@ export const powerChanges: Readonly<Record<string, Change>> = {
   'soft-delete': {
     run: async (core, { server }) => {
       await stopGuest(core, server);
-      return { row: { mode: 'soft-deleted', power: 'stopped' } };
+      const rests = server.mode === 'normal' && server.power === 'stopped';
+      const before_json = JSON.stringify({
+        ...JSON.parse(server.before_json),
+        ...(rests && { rests }),
+      });
+      return { row: { mode: 'soft-deleted', power: 'stopped', before_json } };
     },
   },
   restore: {
     run: async (core, { server, signal }) => {
-      await startGuest(core, server, signal);
-      return { row: { mode: 'normal', power: 'running' } };
+      const { rests = false } = JSON.parse(server.before_json) as { readonly rests?: boolean };
+      if (!rests) await startGuest(core, server, signal);
+      return { row: { mode: 'normal', power: rests ? 'stopped' : 'running', before_json: '{}' } };
     },
   },
 };
