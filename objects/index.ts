@@ -27,6 +27,8 @@ export { partitionKeysOf } from './containers/partition-keys.ts';
 export {
   isPublicGrant,
   newBucketFields,
+  privateObjects,
+  privateObjectsField,
   publicAccessField,
   publicAccessFlags,
   withoutBlockedGrants,

@@ -24,6 +24,14 @@ export const withStrangersBlocked = (system: Fields): Fields => ({
 export const newBucketFields = ({ followsMinio }: { readonly followsMinio?: boolean }): Fields =>
   followsMinio === true ? { [publicAccessField]: 'IgnorePublicAcls' } : {};
 
+/**
+ * Present from a bucket's creation until before an object first gets a public ACL. Without it
+ * nothing is known about the objects, as in the buckets of earlier releases and of imports.
+ */
+export const privateObjectsField = 's3-private-objects';
+
+export const privateObjects: Fields = { [privateObjectsField]: 'all' };
+
 export const isPublicGrant = ({ grantee: { group } }: Grant): boolean =>
   group === 'AllUsers' || group === 'AuthenticatedUsers';
 

@@ -15,6 +15,7 @@ import {
   linksEndedMs,
   newBucketFields,
   type ObjectService,
+  privateObjects,
   type Rates,
   ratesIn,
   readFolderUsage,
@@ -186,12 +187,14 @@ export function bucketAdmin(
         account: path.account,
         name: path.container,
         metadata: withQuota({}, quota),
-        system:
-          access === 'off'
+        system: {
+          ...privateObjects,
+          ...(access === 'off'
             ? newBucketFields(parts)
             : typeof access === 'string'
               ? publicFields(access)
-              : access,
+              : access),
+        },
         ...(code && { policy: builtInPolicyOf(code) }),
         globalName: true,
         exclusive: true,

@@ -167,6 +167,16 @@ test('a key that is set again revives no ended link', async () => {
 test('a bucket is called private only while nothing admits a stranger', async () => {
   const path = { account, container: 'site' };
   await post('', { 'x-remove-account-meta-temp-url-key': 'x' });
+  await put('/later');
+  await put('/later/a', { headers: { 'x-amz-acl': 'private' } });
+  expect(await levelOf('later')).toBe('off');
+  await put('/later/a?acl', { headers: { 'x-amz-acl': 'authenticated-read' } });
+  await put('/later');
+  await fetch(`${world.swift}/${account}/later`, {
+    method: 'PUT',
+    headers: { 'x-auth-token': 'token-blue' },
+  });
+  expect(await levelOf('later')).toBe('per-object');
   await put('/site');
   await put('/site/a', { headers: { 'x-amz-acl': 'public-read' } });
   await admin().setOptions(path, { website: false });

@@ -7,7 +7,9 @@ import {
   type Fields,
   isPublicGrant,
   type LinkEnding,
+  privateObjectsField,
   publicAccessField,
+  regionsOf,
   shareLinksOf,
   signingKeyNames,
   withLinksEnded,
@@ -25,7 +27,7 @@ export type PublicAccess = 'off' | 'read' | 'list';
 
 /**
  * - `links`: the bucket is closed, but it has share links, or a key signs temporary URLs for it.
- * - `per-object`: the bucket is closed, but an object's own ACL may admit anyone.
+ * - `per-object`: the bucket is closed, but an object may have an ACL that admits anyone.
  * - `custom`: a bucket policy or an ACL admits anyone in another way than `read` and `list`.
  */
 export type PublicLevel = PublicAccess | 'links' | 'per-object' | 'custom';
@@ -41,7 +43,10 @@ export function publicLevelOf(bucket: Container, ofAccount: Fields, nowMs = 0): 
   const level = findBucketLevel(bucket);
   if (level !== undefined) return level;
   const rights = rightsOf(bucket);
-  if (areAclsEnabled(rights) && !rights.publicAccess.ignorePublicAcls) return 'per-object';
+  // Another region may have accepted a public ACL, and not yet have told this one.
+  const mayHavePublic = !bucket.system[privateObjectsField] || regionsOf(bucket) !== undefined;
+  if (mayHavePublic && areAclsEnabled(rights) && !rights.publicAccess.ignorePublicAcls)
+    return 'per-object';
   if ((shareLinksOf(bucket)?.untilMs ?? 0) > nowMs) return 'links';
   const ofOthers = accountKeysFor(bucket, ofAccount);
   return signingKeyNames.some((name) => bucket.metadata[name] || ofOthers[name]) ? 'links' : 'off';

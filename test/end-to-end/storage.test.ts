@@ -228,7 +228,7 @@ describe("the operator's commands", () => {
     expect(await cloud.pileus(['user', 'list'])).toMatch(/^ann +admin:iam \(bucket shared\)/m);
     await expect(ann.listObjectsV2({ Bucket: 'photos' })).rejects.toMatchObject(denied);
     const list = await cloud.pileus(['bucket', 'list', '--prefix', container]);
-    expect(list).toMatch(/^name +project +objects .*\nshared +admin +1 +5 B +1 MiB +per-object /);
+    expect(list).toMatch(/^name +project +objects .*\nshared +admin +1 +5 B +1 MiB +private /);
 
     const access = (words = '') => cloud.pileus(`bucket access ${words}`.trim().split(' '));
     expect(await access(container)).toMatch(/^IAM user ann +can +list, read, write, delete /m);

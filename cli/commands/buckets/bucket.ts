@@ -117,10 +117,14 @@ function listCommand(): Command {
       return printPages(options, {
         read: (after?: Cursor) =>
           call(folderOf(options), 'bucket-list', { project, deletedProjects, prefix, after }),
-        headings: ['name', 'project', 'objects', 'size', 'quota', 'public', 'created'],
+        headings: ['name', 'project', 'objects', 'size', 'quota', 'access', 'created'],
         cellsOf: (one: BucketSummary) => [
           ...[one.name, one.project, String(one.objects), renderBytes(one.bytes)],
-          ...[renderLimit(one.quota.bytes, 'bytes'), one.public, one.created.slice(0, 10)],
+          ...[
+            renderLimit(one.quota.bytes, 'bytes'),
+            accessWords[one.public],
+            one.created.slice(0, 10),
+          ],
         ],
       });
     });
@@ -253,6 +257,15 @@ function grantCommands(): Command[] {
     );
   return [grant, revoke];
 }
+
+const accessWords = {
+  off: 'private',
+  links: 'links',
+  'per-object': 'per-object',
+  read: 'public-read',
+  list: 'public-list',
+  custom: 'public-custom',
+};
 
 const publicTexts = {
   off: 'off',

@@ -9,6 +9,7 @@ import {
   type CreateContainer,
   newBucketFields,
   type ObjectInfo,
+  privateObjects,
   type StoredObject,
 } from '#objects';
 import { loadAccountState } from '../../access/account-state.ts';
@@ -195,7 +196,7 @@ export const onNewBucket: Target<NewBucket> = async (authorizer) => {
     create: async (chosen) => {
       await objects.containers.create({
         ...chosen,
-        system: { ...newBucketFields(settings), ...chosen.system },
+        system: { ...privateObjects, ...newBucketFields(settings), ...chosen.system },
         account,
         name,
         globalName: true,

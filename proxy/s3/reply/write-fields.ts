@@ -10,8 +10,8 @@ import {
   redirectField,
   tagsField,
 } from '#objects';
-import { isPublicAcl } from '../access/acl.ts';
 import { aclOfHeaders, hasAclHeaders } from '../access/acl-document.ts';
+import { admitObjectAcl } from '../access/admit-object-acl.ts';
 import { areAclsEnabled, rightsOf } from '../access/bucket-rights.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { lockOfWrite } from '../config/object-lock.ts';
@@ -82,9 +82,8 @@ async function aclOfWrite(
       throw new S3Failure('AccessControlListNotSupported');
     return {};
   }
-  if (acl !== undefined && rights.publicAccess.blockPublicAcls && isPublicAcl(acl))
-    throw new S3Failure('AccessDenied');
   if (acl !== undefined) {
+    await admitObjectAcl(services, container, acl);
     const plain =
       owner === bucketOwner &&
       acl.grants.length === 1 &&

@@ -1,6 +1,13 @@
 /** Targets for accounts and containers. Each finds and authorizes what a handler works on. */
+
 import { isFailure } from '#common';
-import { type Container, type ContainerChange, type CreateContainer, syncToField } from '#objects';
+import {
+  type Container,
+  type ContainerChange,
+  type CreateContainer,
+  privateObjects,
+  syncToField,
+} from '#objects';
 import { openContainer } from '../containers/open-container.ts';
 import { page, RenderedFailure, refusal } from '../refusal.ts';
 import type { ContainerRequest, SwiftRequest, SwiftServices } from '../swift-request.ts';
@@ -47,7 +54,13 @@ export const onSettings: Target<ContainerRequest, Settings> = async (authorizer,
   const { account, container: name } = authorizer.request.path;
   authorizer.authorize(undefined);
   return {
-    create: (settings) => objects.containers.create({ ...settings, account, name }),
+    create: (settings) =>
+      objects.containers.create({
+        ...settings,
+        system: { ...privateObjects, ...settings.system },
+        account,
+        name,
+      }),
     change: async (change) => {
       await objects.containers.update(await objects.containers.open(account, name), (present) => {
         new Authorizer(authorizer.request, 'PostContainer').authorize(present);

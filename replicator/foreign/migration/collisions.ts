@@ -2,7 +2,13 @@
  * Names that both MinIO and Pileus have. Whoever has a right to one of the two would gain it to the
  * other, so a migration does not start with any, and leaves those that appear later.
  */
-import { type ContainerName, importRefused, newBucketFields, type ObjectContext } from '#objects';
+import {
+  type ContainerName,
+  importRefused,
+  newBucketFields,
+  type ObjectContext,
+  privateObjects,
+} from '#objects';
 import { countContainer, isEmpty, readContainer } from '#objects/for-replicator';
 import type { Item } from './migration-records.ts';
 import { builtInPolicies, type IamExport, jsonObject } from './minio-configuration.ts';
@@ -55,7 +61,7 @@ export async function findBucketConflict(context: ObjectContext, bucket: Contain
   if (!(await isEmpty(context, container, await countContainer(context, container))))
     return 'Pileus already has objects in a bucket of this name. To merge the two, use: pileus bucket import';
   const { [policyField]: policy = '', ...others } = container.system;
-  const usual = newBucketFields({ followsMinio: true });
+  const usual = { ...privateObjects, ...newBucketFields({ followsMinio: true }) };
   const settings = Object.entries({ ...others, ...container.metadata });
   if (settings.every(([name, value]) => usual[name] === value) && !/"Deny"/i.test(policy))
     return undefined;

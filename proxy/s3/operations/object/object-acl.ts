@@ -1,8 +1,8 @@
 /** GetObjectAcl and PutObjectAcl. */
 
 import { aclField, decodeAcl, encodeAcl } from '#objects';
-import { isPublicAcl } from '../../access/acl.ts';
 import { aclOfRequest, renderAcl } from '../../access/acl-document.ts';
+import { admitObjectAcl } from '../../access/admit-object-acl.ts';
 import { areAclsEnabled, rightsOf } from '../../access/bucket-rights.ts';
 import { ownerId } from '../../access/owner-id.ts';
 import { changeObject } from '../../change-object.ts';
@@ -25,7 +25,7 @@ export const putObjectAcl: Operation<FoundVersion> = async (request, services, f
   const { owner } = decodeAcl(object.system[aclField], bucketOwner);
   const acl = await aclOfRequest(request, services, { owner, bucketOwner });
   if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
-  if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
+  await admitObjectAcl(services, container, acl);
   const target = { found, event: 'ObjectAcl:Put', sets: [aclField] } as const;
   const changed = await changeObject(request, services, target, () => ({
     [aclField]: encodeAcl(acl),
