@@ -20,12 +20,20 @@ interface SentWarnings {
   readonly foreseen: boolean;
 }
 
-export async function spendingOf(core: BillingCore, projectId: string): Promise<Spending> {
+/** The project whose costs a budget counts; undefined for all. */
+export const scopeOf = (row: BudgetRow): string | undefined =>
+  row.all_projects === 1 ? undefined : row.project_id;
+
+export async function spendingOf(
+  core: BillingCore,
+  projectId: string | undefined,
+): Promise<Spending> {
+  const except = projectId === undefined ? await core.directory?.findInternal() : undefined;
   const nowUs = core.nowUs();
   const month = { fromUs: monthStartUs(nowUs), toUs: monthStartUs(nowUs, 1) };
   const [spent, foreseen] = await Promise.all([
-    core.costs({ projectId, ...month }),
-    core.costs({ projectId, ...month, foresees: true }),
+    core.costs({ projectId, except, ...month }),
+    core.costs({ projectId, except, ...month, foresees: true }),
   ]);
   const book = await core.currentBook();
   return {
@@ -47,7 +55,7 @@ export function budgetWatch(core: BillingCore): BackgroundWork {
     name: 'budgets',
     step: async (signal) => {
       const rows = await core.db.selectFrom('billing_budget').selectAll().execute();
-      for (const [projectId, budgets] of Map.groupBy(rows, (row) => row.project_id)) {
+      for (const [projectId, budgets] of Map.groupBy(rows, scopeOf)) {
         if (signal.aborted) break;
         const spending = await spendingOf(core, projectId);
         for (const budget of budgets) await warn(core, budget, spending);

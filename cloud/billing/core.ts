@@ -25,6 +25,14 @@ export interface BillingCoreOptions extends ServiceParts {
   readonly pool: TaskPool;
   /** By ID, including deleted servers. Without it, bills show only the IDs. */
   readonly serverNames?: ServerNames;
+  readonly directory?: ProjectDirectory;
+}
+
+export interface ProjectDirectory {
+  /** Also that of a deleted project. */
+  findName(id: string): Promise<string | undefined>;
+  /** The project of the cloud's own data, which nobody is billed for. */
+  findInternal(): Promise<string | undefined>;
 }
 
 export interface Costs {
@@ -34,6 +42,8 @@ export interface Costs {
 
 export interface CostQuery extends Period {
   readonly projectId: string | undefined;
+  /** A project to leave out. */
+  readonly except?: string | undefined;
   /** The newest price book version to use; all by default. */
   readonly version?: number;
   /** Extrapolates current usage into the future. */
@@ -54,6 +64,7 @@ const pageSpans = 5_000;
 export class BillingCore extends ServiceCore<BillingTables> {
   readonly pool: TaskPool;
   readonly serverNames: ServerNames;
+  readonly directory: ProjectDirectory | undefined;
   private readonly events: BillingCoreOptions['events'];
   /** Cached by text. Price books are few. */
   private readonly parsed = new Map<string, PriceBook>();
@@ -62,6 +73,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
     super(options);
     this.pool = options.pool;
     this.serverNames = options.serverNames ?? (async () => new Map());
+    this.directory = options.directory;
     this.events = options.events;
   }
 
@@ -113,6 +125,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
     if (period.fromUs < period.toUs)
       for await (const page of this.pages(projectId, period))
         for (const span of page) {
+          if (span.projectId === query.except) continue;
           bill.add(span, byServer && span.kind === 'server' ? span.resourceId : undefined);
           digest.update(factLine(span, period));
         }

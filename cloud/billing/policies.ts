@@ -33,6 +33,7 @@ export const billingRules: PolicyRules = {
   'invoice:correct': 'role:admin',
   'budget:get': mayRead,
   'budget:set': 'rule:project_member_or_admin',
+  'budget:all_projects': 'role:admin',
   'customer:get': mayRead,
   'customer:set': 'role:admin',
   'credit:get': mayRead,

@@ -54,6 +54,8 @@ export type BudgetRow = {
   readonly project_id: string;
   readonly name: string;
   readonly amount: string;
+  /** 1 if it counts the costs of all projects. Its warnings still go to its own. */
+  readonly all_projects: number | null;
   /** Thresholds in percent, ascending. */
   readonly warn_at: string;
   /** `SentWarnings` as JSON. */

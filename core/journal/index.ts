@@ -4,5 +4,5 @@ export { startAuditForwarding } from './audit-forwarding.ts';
 export { type CloudEvent, type EventFilter, Events, type NewEvent } from './events.ts';
 export { journalMigrations } from './migrations.ts';
 export { startJournalPruning } from './pruning.ts';
-export { findResourceName, type ResourceRef } from './resource-names.ts';
+export { findProjectName, findResourceName, type ResourceRef } from './resource-names.ts';
 export { type JournalSettings, journalSettings } from './settings.ts';

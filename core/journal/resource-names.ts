@@ -1,5 +1,7 @@
 /** The names of resources for audit records, read from the services' tables by primary key. */
+
 import type { State } from '#core/state';
+import type { AuditTrail } from './audit.ts';
 
 type Rows = Record<
   string,
@@ -81,4 +83,21 @@ export async function findResourceName(
   const row = await query.executeTakeFirst();
   const name: unknown = row && Reflect.get(JSON.parse(row.document), 'name');
   return typeof name === 'string' && name !== '' ? name : undefined;
+}
+
+/** Only the audit log keeps the name of a deleted project. */
+export async function findProjectName(
+  state: State,
+  audit: AuditTrail,
+  id: string,
+): Promise<string | undefined> {
+  const present = await findResourceName(state, { service: 'identity', type: 'project', id });
+  if (present !== undefined) return present;
+  const [deletion] = await audit.list({
+    action: 'identity:delete_project',
+    resource: id,
+    failed: false,
+    limit: 1,
+  });
+  return deletion?.resourceName;
 }

@@ -30,6 +30,8 @@ export interface ServerShare {
 export interface Terms {
   readonly customer: Customer | undefined;
   readonly credits: readonly PaidByCredit[];
+  /** Absent up to release 0.7. Only the PDF shows it. */
+  readonly projectName?: string | undefined;
   /** Absent up to release 0.5. */
   readonly servers?: readonly ServerShare[];
   /** Absent in format 1. An issued invoice keeps its format, since its digest covers the bytes. */

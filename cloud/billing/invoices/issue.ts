@@ -39,7 +39,8 @@ export async function computeInvoice(
   const content = await contentOf(core, row, customer);
   const credits = await applicableCredits(core.db, content);
   const servers = await serverShares(core, content);
-  return { content, terms: { customer, credits, servers, format: currentFormat } };
+  const projectName = await core.directory?.findName(row.project_id);
+  return { content, terms: { customer, projectName, credits, servers, format: currentFormat } };
 }
 
 const termsIn = ({ terms }: Pick<InvoiceRow, 'terms'>): Terms =>
@@ -67,6 +68,7 @@ export async function issue(
   const customer = await customerOf(core.db, projectId);
   const content = await contentOf(core, head, customer);
   const servers = await serverShares(core, content);
+  const projectName = await core.directory?.findName(projectId);
   return await core.change(async (tx) => {
     if (JSON.stringify(await listBooks(tx)) !== books)
       throw conflict('The price books changed while the invoice was computed. Issue it again');
@@ -84,7 +86,7 @@ export async function issue(
       );
     const credits = await applicableCredits(tx, content);
     await debitCredits(tx, credits);
-    const terms: Terms = { customer, credits, servers, format: currentFormat };
+    const terms: Terms = { customer, projectName, credits, servers, format: currentFormat };
     return await add(core, tx, { content, terms });
   });
 }

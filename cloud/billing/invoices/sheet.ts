@@ -52,7 +52,11 @@ export function sheetOf(
   return {
     title: titleOf(head.corrects, issued?.number),
     issuer,
-    customer: [customer?.name ?? head.project_id, customer?.address, customer?.tax_id]
+    customer: [
+      customer?.name ?? terms.projectName ?? head.project_id,
+      customer?.address,
+      customer?.tax_id,
+    ]
       .filter((text) => text !== undefined && text !== '')
       .join('\n'),
     facts: [

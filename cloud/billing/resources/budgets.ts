@@ -1,8 +1,15 @@
 /** Routes of spending budgets, which each project sets for itself. */
 import Type from 'typebox';
-import { closedObject, collectionsFor, type Route, refuseUnknownArguments } from '#core/api';
+import {
+  closedObject,
+  collectionsFor,
+  failureOf,
+  frameworkFailures,
+  type Route,
+  refuseUnknownArguments,
+} from '#core/api';
 import { deleteRows, findRow, findRows, insertRows, sortedRows, updateRows } from '#core/state';
-import { type Spending, spendingOf, spendingView } from '../budgets.ts';
+import { type Spending, scopeOf, spendingOf, spendingView } from '../budgets.ts';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
@@ -16,6 +23,7 @@ const usualWarnings = [50, 80, 100];
 const Budget = closedObject({
   name: Type.String({ minLength: 1, maxLength: 100 }),
   amount: Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]),
+  all_projects: Type.Optional(Type.Boolean()),
   warn_at: Type.Optional(
     Type.Array(Type.Integer({ minimum: 1, maximum: 1_000 }), { minItems: 1, maxItems: 20 }),
   ),
@@ -26,6 +34,7 @@ const view = (row: BudgetRow, spending: Spending) => ({
   project_id: row.project_id,
   name: row.name,
   amount: row.amount,
+  all_projects: row.all_projects === 1,
   warn_at: JSON.parse(row.warn_at) as unknown,
   ...spendingView(spending),
 });
@@ -47,12 +56,19 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
     find: async (request, id): Promise<BudgetRow> => {
       const row = await findRow(core.db, 'billing_budget', { id });
       const rule = ['GET', 'HEAD'].includes(request.method) ? 'budget:get' : 'budget:set';
-      if (row !== undefined && request.may(rule, { project_id: row.project_id })) return row;
+      if (
+        row !== undefined &&
+        isShown(request, row) &&
+        request.may(rule, { project_id: row.project_id })
+      )
+        return row;
       throw missing(`Budget ${id.slice(0, 64)} was not found. List budgets with GET /v1/budgets`);
     },
     views: async (_request, rows) => {
-      const spending = rows[0] && (await spendingOf(core, rows[0].project_id));
-      return spending === undefined ? [] : rows.map((row) => view(row, spending));
+      const spending = new Map<string | undefined, Promise<Spending>>();
+      const of = (row: BudgetRow) =>
+        spending.getOrInsertComputed(scopeOf(row), (scope) => spendingOf(core, scope));
+      return await Promise.all(rows.map(async (row) => view(row, await of(row))));
     },
     list: async (request) => {
       refuseUnknownArguments(request.query, ['project_id']);
@@ -60,7 +76,7 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
       const rows = await sortedRows(core.db, 'billing_budget', { project_id: projectId }, [
         'created_at_us',
       ]);
-      return { rows };
+      return { rows: rows.filter((row) => isShown(request, row)) };
     },
     create: {
       body: Budget,
@@ -72,6 +88,7 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
           project_id: projectId,
           name,
           amount: amountIn(amount),
+          all_projects: allProjectsIn(request, request.body.all_projects),
           warn_at: sorted(warn_at),
           told: '{}',
           created_at_us: core.nowUs(),
@@ -89,9 +106,20 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
     },
     update: {
       body: Budget,
-      run: async ({ body: { name, amount, warn_at = usualWarnings } }, row) => {
+      run: async (request, row) => {
+        const { name, amount, warn_at = usualWarnings } = request.body;
+        const all_projects = allProjectsIn(
+          request,
+          request.body.all_projects ?? row.all_projects === 1,
+        );
         // A changed budget sends its warnings again.
-        const changed = { name, amount: amountIn(amount), warn_at: sorted(warn_at), told: '{}' };
+        const changed = {
+          name,
+          amount: amountIn(amount),
+          all_projects,
+          warn_at: sorted(warn_at),
+          told: '{}',
+        };
         await core.change((tx) => updateRows(tx, 'billing_budget', { id: row.id }, changed));
         return { ...row, ...changed };
       },
@@ -102,6 +130,17 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
       },
     },
   });
+}
+
+type Asker = Pick<Request, 'may'>;
+
+const isShown = (request: Asker, row: BudgetRow): boolean =>
+  row.all_projects !== 1 || request.may('budget:all_projects');
+
+function allProjectsIn(request: Asker, isWanted = false): number {
+  if (isWanted && !request.may('budget:all_projects'))
+    throw failureOf(frameworkFailures, 'forbidden-action', { action: 'budget:all_projects' });
+  return Number(isWanted);
 }
 
 const sorted = (percents: readonly number[]) =>

@@ -12,6 +12,7 @@ import { type SuspectDocumentSource, startJob, threadPool, type Undo } from '#co
 import { serverNames } from '#compute-hooks';
 import type { MountableService } from '#core/api';
 import { authenticatorFor } from '#core/identity';
+import { findProjectName } from '#core/journal';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
 
@@ -24,7 +25,7 @@ export interface Billing {
 }
 
 export function openBilling(
-  { state, events, identity }: Pick<ControlCore, 'state' | 'events' | 'identity'>,
+  { state, events, identity, audit }: Pick<ControlCore, 'state' | 'events' | 'identity' | 'audit'>,
   { log, random, clock }: ServerContext,
   opened: Undo,
 ): Billing {
@@ -35,6 +36,10 @@ export function openBilling(
     events,
     random,
     serverNames: (ids) => serverNames(state, ids),
+    directory: {
+      findName: (id) => findProjectName(state, audit, id),
+      findInternal: () => identity.projectId('service'),
+    },
     ...common,
   });
   const options = { ...common, restRatio: 1, idleMs: budgetCheckEveryMs };
