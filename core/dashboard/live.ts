@@ -81,6 +81,11 @@ export class LiveUpdates {
   answered({ method, status, service, path, projectId }: AuditRecord): void {
     if (method === 'GET' || status >= 400) return;
     this.broadcast({ changed: service, path }, projectId);
+    // A user may have been disabled or deleted, or have lost a role.
+    if (service === 'identity' && (method === 'PATCH' || method === 'DELETE'))
+      this.dropRevoked().catch((error: unknown) =>
+        this.parts.log.warn({ err: error }, `dashboard: ${messageOf(error)}`),
+      );
   }
 
   /** Coalesces writes to an object store account, which may come thousands of times a second. */

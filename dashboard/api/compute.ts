@@ -4,7 +4,7 @@ import { Collection, type Named, refreshWatched } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { saveAs } from '../transfers/save.ts';
 import { type Call, call, type Method, unless } from './http.ts';
-import { unlessStorageOnly } from './session.ts';
+import { isOperator, unlessStorageOnly } from './session.ts';
 import type { UndoPoint } from './volumes/volumes.ts';
 
 const headers = { 'OpenStack-API-Version': 'compute 2.93' };
@@ -90,6 +90,12 @@ export async function listServers(
 export const servers = new Collection<Server>(
   unlessStorageOnly(() => listServers('', { after: undefined, limit: 1_000, order: undefined })),
 );
+
+/** For an administrator, those of all projects. */
+export async function serversOfImage(image: string): Promise<readonly Named[]> {
+  const query = new URLSearchParams({ image, ...(isOperator() && { all_tenants: '1' }) });
+  return (await callCompute<{ servers: readonly Named[] }>('GET', `/servers?${query}`)).servers;
+}
 
 export const renameServer = (id: string, name: string): Promise<unknown> =>
   callCompute('PUT', `/servers/${id}`, { server: { name } });

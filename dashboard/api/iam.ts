@@ -52,10 +52,22 @@ export interface IamUserDetails {
   readonly groups: readonly string[];
 }
 
+export async function inlinePoliciesOf(UserName: string): Promise<IamUserDetails['policies']> {
+  const inline = await iam('ListUserPolicies', { UserName });
+  return await Promise.all(
+    xmlTexts(inline, 'member').map(async (name) => ({
+      name,
+      text: decodeURIComponent(
+        xmlText(await iam('GetUserPolicy', { UserName, PolicyName: name }), 'PolicyDocument'),
+      ),
+    })),
+  );
+}
+
 export async function iamUserDetails(UserName: string): Promise<IamUserDetails> {
-  const [keys, inline, attached, groups] = await Promise.all(
-    ['ListAccessKeys', 'ListUserPolicies', 'ListAttachedUserPolicies', 'ListGroupsForUser'].map(
-      (action) => iam(action, { UserName }),
+  const [keys, attached, groups] = await Promise.all(
+    ['ListAccessKeys', 'ListAttachedUserPolicies', 'ListGroupsForUser'].map((action) =>
+      iam(action, { UserName }),
     ),
   );
   return {
@@ -70,14 +82,7 @@ export async function iamUserDetails(UserName: string): Promise<IamUserDetails> 
         ),
       })),
     ),
-    policies: await Promise.all(
-      xmlTexts(inline, 'member').map(async (name) => ({
-        name,
-        text: decodeURIComponent(
-          xmlText(await iam('GetUserPolicy', { UserName, PolicyName: name }), 'PolicyDocument'),
-        ),
-      })),
-    ),
+    policies: await inlinePoliciesOf(UserName),
     attached: xmlTexts(attached, 'PolicyArn'),
     groups: xmlTexts(groups, 'GroupName'),
   };

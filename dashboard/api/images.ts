@@ -69,3 +69,7 @@ export async function setImagePublic(id: string, isPublic: boolean): Promise<voi
   await call(`${root}/${id}`, { method: 'PATCH', body, headers });
   images.touch();
 }
+
+/** An image of the visibility `shared` is private until it has a member. */
+export const hasMembers = async (id: string): Promise<boolean> =>
+  (await call<{ members: readonly unknown[] }>(`${root}/${id}/members`)).members.length > 0;

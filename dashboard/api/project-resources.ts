@@ -27,10 +27,14 @@ export async function resourcesOf(project: string) {
 }
 
 /** Only the audit log keeps their names. */
-export const deletedProjects = new Collection<Named>(async () => {
-  const path = '/api/control/v1/audit?action=identity:delete_project&failed=false&limit=1000';
-  const found = await unless(403, call<{ audit: readonly AuditRecord[] }>(path));
-  return (found?.audit ?? []).flatMap(({ resource_id: id, resource_name: name }) =>
-    id && name ? { id, name } : [],
-  );
-}, 5_000);
+const deletedOf = (kind: 'project' | 'user') =>
+  new Collection<Named>(async () => {
+    const path = `/api/control/v1/audit?action=identity:delete_${kind}&failed=false&limit=1000`;
+    const found = await unless(403, call<{ audit: readonly AuditRecord[] }>(path));
+    return (found?.audit ?? []).flatMap(({ resource_id: id, resource_name: name }) =>
+      id && name ? { id, name } : [],
+    );
+  }, 5_000);
+
+export const deletedProjects = deletedOf('project');
+export const deletedUsers = deletedOf('user');

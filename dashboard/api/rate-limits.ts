@@ -12,7 +12,7 @@ export interface Rates {
 /** By bucket. The empty name stands for the project. */
 export type RateLimits = ReadonlyMap<string, Rates>;
 
-export const noRates: Rates = { requests: '', bytes: '' };
+const noRates: Rates = { requests: '', bytes: '' };
 
 const requestsHeader = 'X-Account-Quota-Requests-Per-Second';
 const bytesHeader = 'X-Account-Quota-Bytes-Per-Second';
@@ -33,15 +33,16 @@ export async function rateLimitsOf(project: string): Promise<RateLimits | undefi
   return limits;
 }
 
-export async function setRateLimits(project: string, limits: RateLimits): Promise<void> {
-  const { requests, bytes } = limits.get('') ?? noRates;
-  const buckets = [...limits]
-    .filter(([name, rates]) => name !== '' && rates.requests + rates.bytes !== '')
-    .map(([name, rates]) => `${encodeURIComponent(name)}=${rates.requests},${rates.bytes}`);
-  const headers = {
-    [requestsHeader]: requests,
-    [bytesHeader]: bytes,
-    [bucketsHeader]: buckets.join('&'),
-  };
-  await call(accountPath(project), { method: 'POST', headers });
+/** Null removes a limit, and undefined keeps it. */
+export type RateChange = Readonly<Record<keyof Rates, number | null | undefined>>;
+
+/** By the call of `pileus quota`, since Swift's header replaces the limits of all buckets. */
+export async function setRates(
+  project: string,
+  bucket: string,
+  { requests, bytes }: RateChange,
+): Promise<void> {
+  const limits = { 'object.requests_per_second': requests, 'object.bytes_per_second': bytes };
+  const body = { name: project, limits, ...(bucket && { bucket }) };
+  await call('/api/control/v1/tenants/quota-set', { method: 'POST', body });
 }

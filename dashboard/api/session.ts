@@ -116,6 +116,17 @@ addEventListener('focus', () => {
     .catch(() => undefined);
 });
 
+/** Locks the page if the session has ended. A websocket is not told why it was closed. */
+export function checkSession(): void {
+  const asked = currentSession.value;
+  call<Session | null>('/session')
+    .then((session) => {
+      if (session === null && asked && currentSession.value === asked) isLocked.value = true;
+    })
+    // The cloud is unreachable, and the next attempt to connect asks again.
+    .catch(() => undefined);
+}
+
 export interface Credentials {
   readonly username: string;
   readonly password: string;

@@ -22,19 +22,25 @@ export class FieldError extends Error {
 
 export const FormError = createContext<FieldError | undefined>(undefined);
 
+export type ListChange = (stored: readonly string[]) => readonly string[];
+
 interface Bound<T> {
   readonly name?: string;
   readonly value: T;
   readonly set: (value: T) => void;
 }
 
-/** A form's values, and a function that binds one to a field. Unedited ones follow `defaults`. */
+/**
+ * A form's values, and a function that binds one to a field. Unedited ones follow `defaults`.
+ * A form that edits something sends only `changed`, since others may have changed the rest.
+ */
 export function useFields<T extends object>(
   defaults: T,
 ): readonly [
   values: T,
   bind: <K extends keyof T & string>(name: K) => Bound<T[K]>,
   reset: () => void,
+  changed: Partial<T>,
 ] {
   const edits = useSignal<Partial<T>>({});
   const values: T = { ...defaults, ...edits.value };
@@ -46,7 +52,23 @@ export function useFields<T extends object>(
       set: (value) => (edits.value = { ...edits.value, [name]: value }),
     }),
     () => (edits.value = {}),
+    Object.fromEntries(
+      Object.entries(edits.value).filter(([name, value]) => value !== defaults[name as keyof T]),
+    ) as Partial<T>,
   ];
+}
+
+/** A field for each of `ids`. The second result applies the user's changes to a stored list. */
+export function useSwitches(
+  ids: readonly string[],
+  on: readonly string[],
+): readonly [bind: (id: string) => Bound<boolean>, apply: ListChange] {
+  const [, bind, , changed] = useFields<Record<string, boolean>>(
+    Object.fromEntries(ids.map((id) => [id, on.includes(id)])),
+  );
+  const apply: ListChange = (stored) =>
+    [...new Set([...stored, ...Object.keys(changed)])].filter((id) => changed[id] !== false);
+  return [bind, apply];
 }
 
 export interface Labelled extends Bound<string> {

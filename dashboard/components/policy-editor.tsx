@@ -25,7 +25,7 @@ function syntaxErrorIn(text: string): string | undefined {
 }
 
 export function PolicyEditor({ stored, save, templates = {} }: PolicyEditorProps) {
-  const [{ text }, bind] = useFields({
+  const [{ text }, bind, , changed] = useFields({
     text:
       stored.includes('\n') || stored === '' || syntaxErrorIn(stored)
         ? stored
@@ -38,7 +38,7 @@ export function PolicyEditor({ stored, save, templates = {} }: PolicyEditorProps
       success={w.saved}
       errors={{ text: ['*'] }}
       disabled={error !== undefined}
-      submit={() => save(text)}
+      submit={async () => changed.text !== undefined && (await save(text))}
       secondary={
         text.trim() === '' && (
           <ActionButtons

@@ -127,9 +127,13 @@ export const statusColumn = <T extends { readonly status: string }>(
 });
 
 export const bulkDelete =
-  (remove: (id: string) => Promise<unknown>) =>
+  (
+    remove: (id: string) => Promise<unknown>,
+    warningOf?: (rows: readonly Named[]) => Promise<string>,
+  ) =>
   (rows: readonly Named[], clear: () => void): ActionList => {
-    const ask = () => {
+    const ask = async () => {
+      const warning = await warningOf?.(rows);
       const queue = new Set(rows.map(({ id }) => id));
       showDialog(
         <TaskDialog
@@ -138,6 +142,7 @@ export const bulkDelete =
           isDangerous
           run={(control) => drain(queue, control, (id) => unless(404, remove(id))).then(clear)}
         >
+          {warning && <p class="warning">{warning}</p>}
           <FirstOf all={rows} show={(row) => <Name of={displayName(row)} />} />
         </TaskDialog>,
       );
@@ -354,7 +359,8 @@ function Pager({ page, count, paging, turn }: PagerProps) {
   return (
     <div class="pager">
       <small role="status">
-        {paging?.next ? range : w.home.of(range, integer(offset + count))}
+        {/* The rows of earlier batches may have changed since they were counted. */}
+        {paging?.next || paging?.previous ? range : w.home.of(range, integer(count))}
       </small>
       <Button
         kind="quiet"

@@ -2,7 +2,7 @@
 
 import { computed, effect, signal } from '@preact/signals';
 import { isLocked, sessionKey } from '../api/http.ts';
-import { currentSession } from '../api/session.ts';
+import { checkSession, currentSession } from '../api/session.ts';
 import { backoffMs } from '../backoff.ts';
 import { touchAll } from './collection.ts';
 
@@ -29,6 +29,7 @@ export function listen(): void {
     opened.addEventListener('close', () => {
       isLive.value = false;
       if (socket !== opened) return;
+      checkSession();
       timer = setTimeout(open, backoffMs(failures++, reconnectBackoff));
     });
   };

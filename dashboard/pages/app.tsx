@@ -47,9 +47,11 @@ export function App() {
     );
   return (
     <>
-      <Frame />
-      <OpenDialogs />
-      <TransferPanel />
+      <div class={isLocked.value ? 'session ended' : 'session'}>
+        <Frame />
+        <OpenDialogs />
+        <TransferPanel />
+      </div>
       {isLocked.value && (
         <Dialog title={w.log.title} kind="middle">
           <p>{w.log.again}</p>

@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
+import { checkPage } from './dashboard/check-pages.ts';
 import { DashboardUser } from './dashboard/dashboard-user.ts';
 import { fill } from './dashboard/population.ts';
 
@@ -99,8 +100,14 @@ test('the full server form sets count, group, boot volume, user data and a gener
   await person.link('db').click();
   await person.button('Edit').click();
   await person.field('default').check();
+  // Another user adds a group while the form is open.
+  await client.call('POST', '/network/v2.0/security-groups', { security_group: { name: 'late' } });
+  const [db] = await list('/compute/v2.1/servers?name=db');
+  await client.call('POST', `/compute/v2.1/servers/${db?.id}/action`, {
+    addSecurityGroup: { name: 'late' },
+  });
   await person.submit();
-  await person.link('default').waitFor();
+  for (const name of ['ssh', 'default', 'late']) await person.link(name).waitFor();
 });
 
 test('the volume and the floating IP of a deleted server can be used again', async () => {
@@ -114,6 +121,10 @@ test('the volume and the floating IP of a deleted server can be used again', asy
   await person.field('Server').selectOption({ label: 'db' });
   await person.submit();
   await person.row('ledger').getByText('In use').waitFor();
+  await person.rowAction('ledger', 'Detach');
+  await sees(/The server .db. is running and loses this disk/);
+  await checkPage(person, 'detach');
+  await person.button('Cancel').click();
   await person.show('servers');
   await person.button('Delete db').click();
   await person.skipUndo();
@@ -130,6 +141,65 @@ test('the volume and the floating IP of a deleted server can be used again', asy
   await person.button(/^Release 172/).click();
   await person.submit();
   expect(await list('/network/v2.0/floatingips')).toEqual([]);
+});
+
+test('refusals are in the words of the page, at their fields', async () => {
+  const refuses = async (fields: Record<string, string>, label: string, text: RegExp) => {
+    await person.submit(fields, text);
+    expect(await person.field(label).getAttribute('aria-invalid')).toBe('true');
+  };
+  await person.show('networks?new');
+  await refuses({ Name: 'tiny', CIDR: '10.9.0.0/31' }, 'CIDR', /^This address range is too small/);
+  const CIDR = String(
+    (await list('/network/v2.0/subnets')).find(({ cidr }) => String(cidr).startsWith('172.'))?.cidr,
+  );
+  await refuses({ CIDR }, 'CIDR', RegExp(`^The range ${CIDR} overlaps ${CIDR}, to`));
+  await checkPage(person, 'network-refused');
+  await person.show('security-groups');
+  await person.link('ssh').click();
+  await person.link('Add rule').click();
+  await refuses(
+    { 'Port range': '90-80', CIDR: '10.0.0.0/8' },
+    'Port range',
+    /^The first port is higher/,
+  );
+  await person.show('projects?new');
+  await refuses({ Name: 'admin' }, 'Name', /^This name is already in use/);
+  expect(person.faults.splice(0).filter((one) => !/^Failed to load/.test(one))).toEqual([]);
+});
+
+test('a server whose boot volume has snapshots is reverted, and keeps them', async () => {
+  const [server] = await list('/compute/v2.1/servers/detail?name=web-1');
+  const [attached] = await list(`/compute/v2.1/servers/${server?.id}/os-volume_attachments`);
+  const id = String(attached?.volumeId);
+  const isDone = (button: string) =>
+    until(async () => expect(await person.button(button).first().isEnabled()).toBe(true));
+  await client.call('PUT', `/volume/v3/volumes/${id}/snapshot-schedule`, {
+    schedule: { keep: 'hourly=2' },
+  });
+  const snapshots = () => list(`/volume/v3/snapshots/detail?volume_id=${id}`);
+  await until(async () => expect(await snapshots()).toMatchObject([{ status: 'available' }]));
+  await person.show(`volumes/${id}`);
+  await person.button('Extend').waitFor();
+  expect(await person.button('Detach').count()).toBe(0);
+  await person.show(`servers/${server?.id}`);
+  await person.button('Create snapshot').click();
+  for (const [at, button] of ['Revert to snapshot', 'Undo revert'].entries()) {
+    await isDone(button);
+    await person.button(button).click();
+    await person.submit();
+    await person.button('Undo revert').nth(at).waitFor();
+    await isDone('Undo revert');
+  }
+  expect(await list('/compute/v2.1/servers/detail?name=web-1')).toMatchObject([
+    { status: 'ACTIVE' },
+  ]);
+  expect(await list(`/control/v1/operations?resource_id=${id}`)).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ workflow: 'volume.revert', state: 'succeeded' }),
+    ]),
+  );
+  expect(await snapshots()).toContainEqual(expect.objectContaining({ status: 'available' }));
 });
 
 test('a refused volume size is explained at its field', async () => {

@@ -117,6 +117,8 @@ test('a selection survives paging, and can mean everything that matches', async 
     await person.button('Next page').click();
     await sees(String(logs[page * 100]));
   }
+  // A total would count the earlier pages as they were.
+  expect(await person.page.locator('.pager').innerText()).toMatch(/^1,001–1,011\s*$/);
   await person.field('Select log-1000').check();
   await sees('2 selected');
   await toolbar.getByRole('button', { name: 'Delete' }).click();

@@ -6,7 +6,9 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
+import { checkPage } from './dashboard/check-pages.ts';
 import { DashboardUser } from './dashboard/dashboard-user.ts';
+import { endDisabledUser, labelNewBucket } from './dashboard/truths.ts';
 
 const settings = `image: { guest: false }
 compute: { hypervisor: fake }
@@ -154,6 +156,42 @@ test('an empty image is refused at the upload, and one from the API at the boot'
   expect(await list('/image/v2/images?name=void')).toEqual([]);
 });
 
+test('an image is private until it has a member, and its deletion names its servers', async () => {
+  await person.show('images');
+  await person.row('plain').getByText('Private', { exact: true }).waitFor();
+  await person.button('Delete plain').click();
+  await asks(/can no longer be rescued.*Servers \(\d\): .*web/s);
+  await checkPage(person, 'image-in-use');
+  await person.button('Cancel').click();
+  const member = await idOf('/identity/v3/projects', 'service');
+  await client.call('POST', `/image/v2/images/${await idOf('/image/v2/images', 'plain')}/members`, {
+    member,
+  });
+  await person.page.reload();
+  await person.row('plain').getByText('Shared', { exact: true }).waitFor();
+});
+
+test('a bucket is private until it has a link or a public object', () =>
+  labelNewBucket(person, cloud));
+
+test("a disabled user's page hides its data, and the audit log finds a deleted user", () =>
+  endDisabledUser(person, cloud));
+
+test('a message without words of the page is quoted whole, so that its command works', async () => {
+  const id = await idOf(servers, 'web');
+  const message = `Stop it with: openstack server stop ${id}`;
+  await open('web');
+  await person.page.route('**/action', (route) =>
+    route.request().postData()?.includes('createImage')
+      ? route.fulfill({ status: 409, json: { conflictingRequest: { message } } })
+      : route.continue(),
+  );
+  await person.button('Create snapshot').click();
+  const toast = person.page.locator('.toast', { hasText: 'was refused' });
+  expect(await toast.textContent()).toContain(`“${message}”`);
+  await toast.getByRole('button').click();
+});
+
 test('a volume that the server refuses does not remain, and the error has no ID', async () => {
   const id = await idOf(servers, 'web');
   await open('web');
@@ -171,11 +209,14 @@ test('a volume that the server refuses does not remain, and the error has no ID'
 
 test('a deleted server says how long it can be restored, and is restored on its page', async () => {
   const id = await idOf(servers, 'web');
+  await client.call('POST', `${servers}/${id}/action`, { 'os-stop': null });
+  await isIdle('web', 'SHUTOFF');
   await client.call('DELETE', `${servers}/${id}?restorable=true`);
   await person.show(`servers/${id}`);
   await sees(/It can be restored until \w+ \d/);
   expect(await person.page.locator('main form').count()).toBe(0);
   await person.button('Restore').click();
+  await person.button('Start').click();
   await person.button('Shut down').waitFor();
 });
 
@@ -230,21 +271,23 @@ test('quotas are checked before one is saved, and sizes come back as typed', asy
   await person.submit({ Servers: '7', 'Volume storage': '2.5' }, 'Enter a whole number of GiB');
   expect(await client.call('GET', path)).toEqual(before);
   await person.page.route('**/volume/v3/*/os-quota-sets/*', (route) => route.abort());
-  const fields = { 'Volume storage': '2 TiB', 'Object storage': '0.1' };
+  const fields = { 'Volume storage': '2 TiB', 'Object storage': '1.2345' };
   await person.submit(fields, 'Done: Servers. Not done: Volumes, Object storage.');
   await person.page.unrouteAll();
   await person.submit();
   await person.button('Quotas shop').click();
-  for (const [label, text] of Object.entries({ ...fields, 'Object storage': '0.1 GiB' }))
+  for (const [label, text] of Object.entries({ ...fields, 'Object storage': '1.2345 GiB' }))
     expect(await person.field(label).inputValue()).toBe(text);
   await person.show('audit');
   await person.page
     .getByRole('row', { name: /update quota set shop.*servers: 7/ })
     .first()
     .waitFor();
-  for (const name of [/shop.*object storage: 0.1 GiB/, /shop.*volume storage: 2 TiB/])
+  for (const name of [/shop.*object storage: 1.2345 GiB/, /shop.*volume storage: 2 TiB/])
     await person.page.getByRole('row', { name }).waitFor();
-  expect(await person.page.getByRole('table').innerText()).not.toMatch(/identity:|AUTH_/);
+  expect(await person.page.getByRole('row', { name: /identity:|AUTH_/ }).allInnerTexts()).toEqual(
+    [],
+  );
 });
 
 test('scheduled prices are corrected and withdrawn, and amounts keep their currency', async () => {
@@ -280,6 +323,24 @@ test('scheduled prices are corrected and withdrawn, and amounts keep their curre
   expect(await list('/rating/v1/price_books')).toHaveLength(1);
 });
 
+test('a budget counts the projects whose costs are shown', async () => {
+  for (const [path, Name, scope] of [
+    ['costs', 'cloud', 'All projects'],
+    ['costs?own', 'own', 'admin'],
+  ] as const) {
+    await person.show(path);
+    await person.button('Create budget').click();
+    await asks(scope);
+    await checkPage(person, `budget-${Name}`);
+    await person.submit({ Name, 'Monthly amount': '10' });
+    await person.row(Name).getByText(scope).waitFor();
+  }
+  expect(await list('/rating/v1/budgets')).toMatchObject([
+    { all_projects: true },
+    { all_projects: false },
+  ]);
+});
+
 test('removing a role and deleting a project ask, and its invoices keep its name', async () => {
   const project = await idOf('/identity/v3/projects', 'shop');
   await cloud.pileus(['bucket', 'create', 'orders', '--project', 'shop']);
@@ -298,6 +359,9 @@ test('removing a role and deleting a project ask, and its invoices keep its name
   await person.submit();
   await person.show('costs');
   await person.page.getByRole('row', { name: /shop \(deleted\) January 2025/ }).waitFor();
+  const url = `${person.home}api/rating/v1/invoices/draft/2025-01?project_id=${project}&format=html`;
+  const bill = await person.page.request.get(url, { headers: await person.sessionHeaders() });
+  expect(await bill.text()).toMatch(/>shop</);
   await person.button('Bill admin').click();
   const [draft] = await Promise.all([
     person.page.waitForEvent('download'),

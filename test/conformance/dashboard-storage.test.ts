@@ -19,6 +19,7 @@ import { checkPage } from './dashboard/check-pages.ts';
 import { DashboardUser } from './dashboard/dashboard-user.ts';
 import { auditRefusal, keepLoginDialog, logOutEverywhere } from './dashboard/sessions.ts';
 import { fillBuckets, publicPolicy, put } from './dashboard/showcase.ts';
+import { changeRates, suspendKey } from './dashboard/traffic.ts';
 
 const webhook = createServer((_, response) => response.end()).unref();
 let cloud: TestCloud;
@@ -107,18 +108,8 @@ test('has only the storage pages, which are accessible and call no other service
   );
 });
 
-test('the load of a key is shown, and the key can be suspended and resumed', async () => {
-  const key = cloud.info.s3.access_key;
-  const status = async () => (await s3.send({ method: 'GET', path: '/media' })).status;
-  await person.show('requests?by=key');
-  await until(async () => (await status()) === 200 && (await person.row(key).isVisible()));
-  await person.click(person.button('Suspend a key'));
-  await person.submit({ 'Access key ID': key });
-  await until(async () => (await status()) === 403);
-  await person.show('access');
-  await person.click(person.row(key).getByRole('button', { name: 'Resume' }));
-  await until(async () => (await status()) === 200);
-});
+test('the load of a key is shown, and the key can be suspended and resumed', () =>
+  suspendKey(person, cloud, s3));
 
 test('the first load is at most 200 KB, with its API calls', async () => {
   const browser = await person.page.context().newCDPSession(person.page);
@@ -157,7 +148,7 @@ test('a bucket that its policy makes public is shown so, and Private closes it',
   await put(s3, '/website/a.txt', 'a');
   await person.show('buckets');
   await person.row('website').getByText('Public', { exact: true }).waitFor();
-  await person.row('media').getByText('Objects can be public').waitFor();
+  await person.row('media').getByText('Private').waitFor();
   await person.rowAction('website', 'Access and lifecycle');
   await person.page.getByRole('radio', { name: 'Private' }).check();
   await person.button('Save').click();
@@ -465,24 +456,8 @@ test('a logout that fails says so, and one that succeeds empties every window', 
 
 test('the login dialog of an ended session cannot be dismissed', () => keepLoginDialog(person));
 
-test("the quota form sets a project's and a bucket's rate limits", async () => {
-  await cloud.pileus(['bucket', 'create', 'paced', '--project', 'paced']);
-  await cloud.pileus(['quota', 'set', 'paced', '--requests', '70']);
-  await person.show('projects');
-  await person.button('Quotas paced').click();
-  expect(await person.field('Requests per second').inputValue()).toBe('70');
-  await person.field('Bandwidth per second').fill('1.5');
-  await person.field('Rate limits of').selectOption('paced');
-  await person.submit({ 'Bandwidth per second': '0' }, 'Enter at least 1 B');
-  await person.submit({ 'Bandwidth per second': '100Mb' }, 'can mean bits');
-  await person.submit({ 'Requests per second': '5', 'Bandwidth per second': '' });
-  expect(JSON.parse(await cloud.pileus(['quota', 'show', 'paced', '--json'])).rates).toEqual({
-    requests_per_second: 70,
-    bytes_per_second: 1.5 * 1024 ** 2,
-    buckets: [{ name: 'paced', requests_per_second: 5, bytes_per_second: null }],
-  });
-  await cloud.pileus(['bucket', 'delete', 'paced']);
-});
+test('the quota form sets only the rate limits that were changed', () =>
+  changeRates(person, cloud));
 
 test('quota, CORS, Object Lock, tags and notifications reach S3', async () => {
   await bucketWith('ledger', ['a']);
@@ -536,6 +511,10 @@ test('the key of an IAM user opens one bucket, and the client configurations wor
   await person.show('access/iam?new');
   await person.field('Scope').selectOption('app');
   await person.submit({ Name: 'app', 'Expiration date (optional)': '2099-01-01' });
+  await person
+    .row('app')
+    .getByText(/^until Jan 1, 2099/)
+    .waitFor();
   const snippet = async (client: string) => {
     await person.button(client).click();
     return person.page.locator('dialog code').textContent().then(String);

@@ -15,6 +15,7 @@ let cloud: TestCloud;
 let person: DashboardUser;
 let client: Client;
 let path: string;
+let uri: URL;
 
 beforeAll(async () => {
   cloud = await TestCloud.start('dashboard-volumes', '', ['--only', 'storage']);
@@ -70,7 +71,7 @@ test('an export gives the texts for a host, whose client and I/O are shown', asy
   await person.button('nbd-client').click();
   await page.locator('dialog code').getByText('nbd-client').waitFor();
   await person.button('URI').click();
-  const uri = new URL(String(await page.locator('dialog code').getByText(/^nbd:/).textContent()));
+  uri = new URL(String(await page.locator('dialog code').getByText(/^nbd:/).textContent()));
   await person.button('Close').click();
 
   client = new Client(Number(uri.port));
@@ -116,9 +117,21 @@ test('the list has the figures of all its rows from one request', async () => {
 test('a revert is refused while a client is connected', async () => {
   await person.show(path);
   await person.button('Revert to snapshot monday').click();
-  await person.submit({}, /is in use by an NBD or iSCSI client/);
+  await person.submit({}, /^The volume is in use by an NBD or iSCSI client\..* on its page\./);
   await person.button('Cancel').click();
   expect(person.faults.splice(0)).toEqual([expect.stringContaining('409')]);
+});
+
+test('a client that was killed still holds the volume, until it is released', async () => {
+  client.socket.destroy();
+  await person.show('account');
+  await person.show(path);
+  await sees('not connected');
+  await person.button('Release').click();
+  await person.submit();
+  await person.button('Release').waitFor({ state: 'detached' });
+  client = new Client(Number(uri.port));
+  await client.enter(uri.pathname.slice(1));
 });
 
 test('removing the export disconnects its client', async () => {
@@ -174,7 +187,7 @@ test('the timeline clones a snapshot and a point in time', async () => {
 test('a revert asks first, and the timeline offers to undo it', async () => {
   await person.show(path);
   await person.button('Revert to snapshot monday').click();
-  await sees(/ledger.? returns to its state of .* kept for a day/);
+  await sees(/ledger.? returns to its state of .*:\d\d:\d\d.* kept for a day/);
   await checkPage(person, 'volume-revert');
   await person.submit();
   await person.button('Undo revert Before the revert').click();
@@ -212,6 +225,35 @@ test('deleting asks first, unless the volume is empty', async () => {
   await person.submit();
   await person.button('Restore ledger').click();
   await person.link('ledger').first().waitFor();
+});
+
+test('deleting several volumes says what is deleted with them', async () => {
+  await person.show('volumes');
+  for (const name of ['ledger', 'from history'])
+    await person.field(`Select ${name}`).first().check();
+  await person.button('Delete').click();
+  await sees(/These volumes hold 8 MiB of data/);
+  await checkPage(person, 'volume-delete-several');
+  await person.button('Cancel').click();
+});
+
+test('a clone opens its page, and a schedule keeps the change of another user', async () => {
+  await person.show(path);
+  await person.button('Clone').click();
+  await person.submit({ Name: 'twin' });
+  await person.page.getByRole('heading', { name: 'twin' }).waitFor();
+  await until(async () => expect(await person.button('Export').isEnabled()).toBe(true));
+  await person.button('Snapshot schedule').click();
+  await person.submit();
+  await sees('Hourly: 24 · Daily: 7');
+  await person.button('Snapshot schedule').click();
+  const id = new URL(person.page.url()).pathname.split('/').at(-1);
+  await person.page.request.put(`${person.home}api/volume/v3/volumes/${id}/snapshot-schedule`, {
+    headers: await person.sessionHeaders(),
+    data: { schedule: { keep: 'hourly=24,daily=3' } },
+  });
+  await person.submit({ Hourly: '2' });
+  await sees('Hourly: 2 · Daily: 3');
 });
 
 test.each(['de', 'ar'])('the pages fit a phone in the language %s', async (language) => {

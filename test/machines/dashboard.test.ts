@@ -2,8 +2,11 @@
 // @covers dashboard/pages/cluster
 // @needs root namespaces procps chromium
 
-import { mkdirSync, rmdirSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -99,6 +102,40 @@ test('adding, draining and maintenance show their effect first, by keyboard', as
   expect(person.faults.filter((fault) => !fault.includes('Cross-Origin-Opener-Policy'))).toEqual(
     [],
   );
+});
+
+test('a session works behind an address that gives each connection to another member', async () => {
+  const members = await Promise.all(['m1', 'm2', 'm3'].map((name) => machines.get(name).info()));
+  const targets = members.map(({ endpoints }) => new URL(endpoints.dashboard));
+  let connections = 0;
+  const balancer = createServer((socket) => {
+    const target = targets[connections++ % targets.length];
+    pipeline(socket, connect(Number(target?.port), target?.hostname), socket, () =>
+      socket.destroy(),
+    );
+  });
+  await once(balancer.listen(0, '127.0.0.1'), 'listening');
+  const dashboard = `http://127.0.0.1:${(balancer.address() as AddressInfo).port}/`;
+  const info = await machines.get('m1').info();
+  const user = await DashboardUser.before({
+    info: { ...info, endpoints: { ...info.endpoints, dashboard } },
+  });
+  onTestFinished(async () => {
+    await user.close();
+    balancer.close();
+  });
+  await user.logIn();
+  await user.show('buckets?new');
+  await user.submit({ Name: 'balanced' });
+  await user.link('balanced').click();
+  await user.upload({ name: 'a.txt', mimeType: 'text/plain', buffer: Buffer.from('content') });
+  await user.link('a.txt').click();
+  for (const _ of targets)
+    expect(readFileSync(await user.download(user.button('Download').last()), 'utf8')).toBe(
+      'content',
+    );
+  expect(connections).toBeGreaterThan(targets.length);
+  expect(user.faults).toEqual([]);
 });
 
 test('a dead member is reported with the risk and the remedy', async () => {

@@ -104,11 +104,14 @@ export async function bucketInfo(bucket: string): Promise<BucketInfo> {
 /** An empty value removes that quota. */
 export const setBucketQuota = (
   bucket: string,
-  { bytes, count }: typeof quotaHeaders,
+  { bytes, count }: Partial<Record<keyof typeof quotaHeaders, string | undefined>>,
 ): Promise<void> =>
   call(swiftPath(bucket), {
     method: 'POST',
-    headers: { [quotaHeaders.bytes]: bytes, [quotaHeaders.count]: count },
+    headers: {
+      ...(bytes !== undefined && { [quotaHeaders.bytes]: bytes }),
+      ...(count !== undefined && { [quotaHeaders.count]: count }),
+    },
   });
 
 export const setVersioning = (bucket: string, isEnabled: boolean): Promise<void> =>
@@ -159,10 +162,7 @@ export async function objectLockOf(bucket: string): Promise<DefaultRetention | n
       };
 }
 
-export const setObjectLock = (
-  bucket: string,
-  { mode, period, unit }: DefaultRetention,
-): Promise<void> =>
+const setObjectLock = (bucket: string, { mode, period, unit }: DefaultRetention): Promise<void> =>
   putXml(
     `${s3Path(bucket)}?object-lock`,
     xml(
@@ -171,6 +171,14 @@ export const setObjectLock = (
       mode !== '' && xml('Rule', xml('DefaultRetention', xml('Mode', mode), xml(unit, period))),
     ),
   );
+
+export async function changeDefaultRetention(
+  bucket: string,
+  changed: Partial<DefaultRetention>,
+): Promise<void> {
+  const stored = await objectLockOf(bucket);
+  await setObjectLock(bucket, { mode: '', period: '', unit: 'Days', ...stored, ...changed });
+}
 
 export async function enableObjectLock(bucket: string): Promise<void> {
   await setVersioning(bucket, true);

@@ -1,6 +1,8 @@
 /** What strangers can read of a bucket, and its ACLs, policy and Block Public Access. */
 
 import { signal } from '@preact/signals';
+import type { ListChange } from '../../components/fields.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
 import { type Call, call, fetchChecked, unless } from '../http.ts';
@@ -71,7 +73,7 @@ export async function allowV2Links(bucket: string): Promise<void> {
   accessChanges.value++;
 }
 
-export const parseAcl = (text: string | null): readonly string[] =>
+const parseAcl = (text: string | null): readonly string[] =>
   (text ?? '').split(',').flatMap((entry) => entry.trim() || []);
 
 export async function accessSettingsOf(bucket: string): Promise<AccessSettings> {
@@ -88,20 +90,21 @@ export async function accessSettingsOf(bucket: string): Promise<AccessSettings> 
 
 export async function setSwiftAcls(
   bucket: string,
-  { readAcl, writeAcl }: Pick<AccessSettings, 'readAcl' | 'writeAcl'>,
+  { read, write }: { readonly read?: string; readonly write?: string },
 ): Promise<void> {
   await call(swiftPath(bucket), {
     method: 'POST',
-    headers: { 'X-Container-Read': readAcl.join(','), 'X-Container-Write': writeAcl.join(',') },
+    headers: {
+      ...(read !== undefined && { 'X-Container-Read': parseAcl(read).join() }),
+      ...(write !== undefined && { 'X-Container-Write': parseAcl(write).join() }),
+    },
     mayBeRefused: true,
   });
   accessChanges.value++;
 }
 
-export async function setPublicAccessBlock(
-  bucket: string,
-  flags: readonly string[],
-): Promise<void> {
+export async function setPublicAccessBlock(bucket: string, change: ListChange): Promise<void> {
+  const flags = change((await accessSettingsOf(bucket)).blocked);
   await putXml(
     `${s3Path(bucket)}?publicAccessBlock`,
     xml(
@@ -128,7 +131,8 @@ export const policyOf = async (bucket: string): Promise<string> =>
   (await unless(404, fetchChecked(`${s3Path(bucket)}?policy`, { mayBeRefused: true })))?.text() ??
   '';
 
-export async function setPolicy(bucket: string, text: string): Promise<void> {
+export async function setPolicy(bucket: string, text: string, loaded: string): Promise<void> {
+  if ((await policyOf(bucket)) !== loaded) throw new Error(w.changedMeanwhile);
   await call(
     `${s3Path(bucket)}?policy`,
     text.trim() === '' ? { method: 'DELETE' } : { method: 'PUT', body: text, mayBeRefused: true },

@@ -1,4 +1,5 @@
 /** Firewall groups with their policies and rules; tap services with their flows and alerts. */
+import type { ListChange } from '../../components/fields.tsx';
 import { Collection, type Named } from '../../live/collection.ts';
 import { call } from '../http.ts';
 import { listNetworking, networkApi, type Port } from '../network.ts';
@@ -116,6 +117,11 @@ async function allOrNothing(
 export const updateFirewall = (id: string, firewall_group: object): Promise<unknown> =>
   call(urlOf('firewall_group', id), { method: 'PUT', body: { firewall_group } });
 
+export async function changeFirewallPorts(id: string, change: ListChange): Promise<void> {
+  const { firewall_group } = await call<{ firewall_group: Firewall }>(urlOf('firewall_group', id));
+  await updateFirewall(id, { ports: change(firewall_group.ports) });
+}
+
 /** It allows all egress, and ingress to these TCP ports. */
 export const createFirewall = (
   name: string,
@@ -198,12 +204,13 @@ export async function deleteFirewall(firewall: Firewall): Promise<void> {
   }
 }
 
-/** Makes `ports` the sources of a service, given by its ID or by the attributes of a new one. */
-export const mirrorPorts = (service: string | object, ports: readonly string[]) =>
+/** Changes the sources of a service, given by its ID or by the attributes of a new one. */
+export const mirrorPorts = (service: string | object, change: ListChange) =>
   allOrNothing(async (create) => {
     const tap_service_id =
       typeof service === 'string' ? service : await create('tap_service', service);
     const flows = (await listFlows()).filter((flow) => flow.tap_service_id === tap_service_id);
+    const ports = change(flows.map((flow) => flow.source_port));
     for (const source_port of ports)
       if (!flows.some((flow) => flow.source_port === source_port))
         await create('tap_flow', { tap_service_id, source_port, direction: 'BOTH' });

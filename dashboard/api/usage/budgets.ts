@@ -9,6 +9,7 @@ export interface Budget {
   readonly id: string;
   readonly name: string;
   readonly amount: string;
+  readonly all_projects: boolean;
   readonly currency: string;
   readonly spent: string;
   /** The forecast for the end of the month. */
@@ -26,8 +27,12 @@ export const budgets = new Collection<Budget>(
   }),
 );
 
-export async function setBudget(name: string, amount: string): Promise<void> {
-  await call(path, { method: 'POST', body: { name, amount } });
+export async function setBudget(
+  name: string,
+  amount: string,
+  all_projects: boolean,
+): Promise<void> {
+  await call(path, { method: 'POST', body: { name, amount, all_projects } });
   budgets.touch();
 }
 

@@ -60,6 +60,8 @@ export const access: PageWords['access'] = {
   createIamUser: 'إنشاء مستخدم IAM',
   noIamUsers: 'لا يوجد مستخدمو IAM بعد. أنشئ واحدًا لمنح تطبيق مفتاحًا لحاوية واحدة.',
   deleteIamUserWhy: 'ستتوقف بيانات اعتماد المستخدم عن العمل نهائيًا.',
+  ownPolicies: 'الحاويات في سياساته',
+  until: (time) => `حتى ${time}`,
   allBuckets: 'كل الحاويات',
   permission: 'الإذن',
   permissions: { write: 'قراءة وكتابة', read: 'قراءة فقط' },

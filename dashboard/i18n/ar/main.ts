@@ -256,6 +256,7 @@ export const words: Words = {
   actions: 'الإجراءات',
   actionsFor: (name) => `إجراءات ${name}`,
   deleteNamed: (name) => `حذف ${name}`,
+  changedMeanwhile: 'غيّر مستخدم آخر هذا المستند. انسخ نصك وأعد تحميل الصفحة ثم حرّره من جديد.',
   irreversible: 'لا يمكن التراجع عن ذلك.',
   select: (name) => `تحديد ${name}`,
   selectAll: 'تحديد الكل في هذه الصفحة',

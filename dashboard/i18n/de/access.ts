@@ -63,6 +63,8 @@ export const access: PageWords['access'] = {
   noIamUsers:
     'Noch keine IAM-Benutzer. Erstellen Sie einen, um einer Anwendung einen Schlüssel für nur einen Bucket zu geben.',
   deleteIamUserWhy: 'Die Zugangsdaten des Benutzers werden endgültig ungültig.',
+  ownPolicies: 'Buckets in seinen Richtlinien',
+  until: (time) => `bis ${time}`,
   allBuckets: 'Alle Buckets',
   permission: 'Berechtigung',
   permissions: { write: 'Lesen und schreiben', read: 'Nur lesen' },

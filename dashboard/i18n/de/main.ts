@@ -267,6 +267,8 @@ export const words: Words = {
   actions: 'Aktionen',
   actionsFor: (name) => `Aktionen für ${name}`,
   deleteNamed: (name) => `${name} löschen`,
+  changedMeanwhile:
+    'Ein anderer Benutzer hat dieses Dokument geändert. Kopieren Sie Ihren Text, laden Sie die Seite neu und bearbeiten Sie es erneut.',
   irreversible: 'Das lässt sich nicht rückgängig machen.',
   select: (name) => `${name} auswählen`,
   selectAll: 'Alle auf dieser Seite auswählen',

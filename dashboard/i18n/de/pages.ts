@@ -161,6 +161,8 @@ export const words: OverviewWords = {
     makePublic: 'Veröffentlichen',
     publishWhy:
       'Jedes Projekt kann es dann herunterladen und starten, mit allen Daten und Schlüsseln darin.',
+    inUse:
+      'Aus diesem Image wurden Server erstellt. Sie laufen weiter, lassen sich damit aber nicht mehr retten oder neu aufsetzen.',
     makePrivate: 'Privat machen',
     formats: 'Unterstützte Formate: raw, qcow2, vmdk, vdi, vhd, vhdx, iso, tar (OCI, Docker, LXC)',
   },
@@ -239,7 +241,8 @@ export const words: OverviewWords = {
     restorable: (time) =>
       `Dieser Server ist gelöscht. Er kann bis ${time} wiederhergestellt werden.`,
     locked:
-      'Dieser Server ist gesperrt. Wer ihn gesperrt hat, oder ein Administrator, entsperrt ihn mit:',
+      'Dieser Server ist gesperrt. Hat ihn ein Administrator gesperrt, kann ihn nur ein Administrator entsperren.',
+    unlock: 'Entsperren',
     sshClosed: 'Keine Sicherheitsgruppe dieses Servers öffnet Port 22. Öffnen Sie ihn unten.',
     unrescue: 'Rettungssystem verlassen',
     addresses: 'IP-Adressen',

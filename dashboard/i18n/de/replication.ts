@@ -37,7 +37,7 @@ export const replication: PageWords['replication'] = {
   asynchronous: (policy) => `Asynchroner Bucket mit der Speicherrichtlinie ${policy}.`,
   inRegions: (names) => `repliziert in ${names}`,
   onlyHere:
-    'Dieser Bucket liegt nur in dieser Region. Ein Betreiber kann Kopien in anderen hinzufügen:',
+    'Dieser Bucket liegt nur in dieser Region. Ein Betreiber kann Kopien in anderen hinzufügen.',
   rules: 'Replikationsregeln',
   noRules:
     'Keine Replikationsregeln. Fügen Sie eine hinzu, um Objekte in einen anderen Bucket zu kopieren, hier oder in einem anderen S3-Speicher.',

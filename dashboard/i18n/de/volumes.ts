@@ -14,6 +14,10 @@ export const volumes: PageWords['volumes'] = {
   bootable: 'Startfähig',
   source: 'Quelle',
   detach: 'Trennen',
+  detachRunning: (server) =>
+    `Der Server ${server} läuft und verliert diesen Datenträger sofort. Hängen Sie ihn dort zuerst aus, sonst gehen ungespeicherte Daten verloren.`,
+  detachStopped: (server) =>
+    `Der Server ${server} startet künftig ohne diesen Datenträger. Die Daten bleiben auf dem Volume.`,
   heldByDeleted:
     'Dieser Datenträger hängt an einem gelöschten, noch wiederherstellbaren Server. Löschen Sie den Server endgültig, um ihn zu trennen. Datenträger mit „Löschen bei Beendigung“ werden mitgelöscht.',
   defaultType: 'Standard',
@@ -52,6 +56,11 @@ export const volumes: PageWords['volumes'] = {
   incomplete: 'Eine Maschine des Clusters antwortet nicht. Ihre Clients und deren I/O fehlen hier.',
   noIo: 'In diesem Zeitraum wurden keine Lese- oder Schreibzugriffe erfasst.',
   charts: { throughput: 'Durchsatz pro Sekunde', latency: 'Mittlere Latenz', flush: 'Flush' },
+  deletingSeveral: {
+    data: (size) => `Diese Volumes enthalten ${size} Daten, die mit ihnen gelöscht werden.`,
+    unknownData: 'Diese Volumes können Daten enthalten, die mit ihnen gelöscht werden.',
+    snapshots: (count) => `Ebenfalls gelöschte Snapshots: ${count}.`,
+  },
   deleting: {
     data: (size) => `Dieser Datenträger enthält ${size} Daten, die mit ihm gelöscht werden.`,
     unknownData: 'Dieser Datenträger kann Daten enthalten, die mit ihm gelöscht werden.',

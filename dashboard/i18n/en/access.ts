@@ -59,6 +59,8 @@ export const access = {
   createIamUser: 'Create IAM user',
   noIamUsers: 'No IAM users yet. Create one to give an application a key for a single bucket.',
   deleteIamUserWhy: 'The user’s credentials will stop working. This cannot be undone.',
+  ownPolicies: 'Buckets in its policies',
+  until: (time: string) => `until ${time}`,
   allBuckets: 'All buckets',
   permission: 'Permission',
   permissions: { write: 'Read and write', read: 'Read only' },

@@ -49,7 +49,7 @@ export const words = {
     out: 'Log out',
     stillIn: 'You are still logged in. Log out again.',
     first: 'You are logged out. Log in to continue.',
-    again: 'Your session has expired. Log in to continue; your input on this page is kept.',
+    again: 'Your session has ended. Log in to continue; your input on this page is kept.',
     wrong: 'Incorrect user name or password. Check both and try again.',
     noProject: 'You have no role in any project. Ask an administrator to add you to one.',
     by: (provider: string) => `Log in with ${provider}`,
@@ -255,6 +255,8 @@ export const words = {
   actions: 'Actions',
   actionsFor: (name: string) => `Actions for ${name}`,
   deleteNamed: (name: string) => `Delete ${name}`,
+  changedMeanwhile:
+    'Another user has changed this document. Copy your text, reload the page, and edit it again.',
   irreversible: 'This cannot be undone.',
   select: (name: string) => `Select ${name}`,
   selectAll: 'Select all on this page',

@@ -159,6 +159,8 @@ export const words = {
     launch: 'Launch',
     makePublic: 'Publish',
     publishWhy: 'Every project can then download and boot it, with all the data and keys in it.',
+    inUse:
+      'Servers were created from this image. They keep running, but can no longer be rescued or rebuilt with it.',
     makePrivate: 'Make private',
     formats: 'Supported formats: raw, qcow2, vmdk, vdi, vhd, vhdx, iso, tar (OCI, Docker, LXC)',
   },
@@ -235,7 +237,9 @@ export const words = {
     noFlavor:
       'No other flavor fits this server, because its disks cannot shrink. Ask an administrator for one.',
     restorable: (time: string) => `This server is deleted. It can be restored until ${time}.`,
-    locked: 'This server is locked. Whoever locked it, or an administrator, can unlock it with:',
+    locked:
+      'This server is locked. If an administrator locked it, only an administrator can unlock it.',
+    unlock: 'Unlock',
     sshClosed: 'No security group of this server opens port 22. Open it below.',
     unrescue: 'Unrescue',
     addresses: 'IP addresses',

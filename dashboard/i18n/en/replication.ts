@@ -33,7 +33,7 @@ export const replication = {
   askOperator: 'An administrator can see the cause.',
   asynchronous: (policy: string) => `Asynchronous bucket with the storage policy ${policy}.`,
   inRegions: (names: string) => `replicated in ${names}`,
-  onlyHere: 'This bucket is stored only in this region. An operator can add copies in others:',
+  onlyHere: 'This bucket is stored only in this region. An operator can add copies in others.',
   rules: 'Replication rules',
   noRules:
     'No replication rules. Add one to copy objects to another bucket, here or in another S3 store.',

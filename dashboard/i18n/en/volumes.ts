@@ -12,6 +12,10 @@ export const volumes = {
   bootable: 'Bootable',
   source: 'Source',
   detach: 'Detach',
+  detachRunning: (server: string) =>
+    `The server ${server} is running and loses this disk at once. Unmount it there first, or unsaved data is lost.`,
+  detachStopped: (server: string) =>
+    `The server ${server} will start without this disk. The data stays on the volume.`,
   heldByDeleted:
     'This volume is attached to a deleted server that can still be restored. Delete the server permanently to detach it. Volumes set to delete on termination are deleted with the server.',
   defaultType: 'Default',
@@ -50,6 +54,11 @@ export const volumes = {
   incomplete: 'A machine of the cluster did not answer. Its clients and their I/O are not shown.',
   noIo: 'No reads or writes were recorded in this period.',
   charts: { throughput: 'Throughput per second', latency: 'Mean latency', flush: 'Flush' },
+  deletingSeveral: {
+    data: (size: string) => `These volumes hold ${size} of data, which is deleted with them.`,
+    unknownData: 'These volumes may hold data, which is deleted with them.',
+    snapshots: (count: number) => `Snapshots that are deleted too: ${count}.`,
+  },
   deleting: {
     data: (size: string) => `This volume holds ${size} of data, which is deleted with it.`,
     unknownData: 'This volume may hold data, which is deleted with it.',

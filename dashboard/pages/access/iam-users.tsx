@@ -12,6 +12,7 @@ import {
   iam,
   iamUserDetails,
   iamUsers,
+  inlinePoliciesOf,
 } from '../../api/iam.ts';
 import { Button } from '../../components/button.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
@@ -27,15 +28,17 @@ import {
 } from '../../components/fields.tsx';
 import { confirmedDelete, FormDialog } from '../../components/form.tsx';
 import { Card, DetailList, Section } from '../../components/layout.tsx';
+import { Name } from '../../components/name.tsx';
 import { PolicyEditor } from '../../components/policy-editor.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { EnabledState } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
-import { w } from '../../i18n/index.ts';
+import { formatDateTime, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { Connect } from './connect.tsx';
+import { scopesIn } from './policy-scope.ts';
 
 export const IamUsers = () => (
   <Table<IamUser>
@@ -45,6 +48,7 @@ export const IamUsers = () => (
     empty={['users', p.access.noIamUsers]}
     columns={[
       nameColumn('user'),
+      { title: p.access.ownPolicies, cell: ({ name }) => <Scopes user={name} /> },
       textColumn('ARN', (row) => row.arn),
       timeColumn(w.created, (row) => row.created),
     ]}
@@ -59,6 +63,24 @@ export const IamUsers = () => (
     ]}
   />
 );
+
+/** Each row costs requests. */
+const scopeDelayMs = 10_000;
+
+function Scopes({ user }: { readonly user: string }) {
+  const [policies, source] = useLoaded(user, () => inlinePoliciesOf(user), scopeDelayMs);
+  if (policies === undefined) return source.problem.value ? w.unknown : null;
+  return (
+    <ul class="plain">
+      {scopesIn(policies.map(({ text }) => text)).map(({ bucket, until }) => (
+        <li key={`${bucket} ${until}`}>
+          <Name of={bucket === '*' ? p.access.allBuckets : bucket} />{' '}
+          {until && <small>{p.access.until(formatDateTime(until))}</small>}
+        </li>
+      ))}
+    </ul>
+  );
+}
 
 const readActions = [
   's3:GetObject',

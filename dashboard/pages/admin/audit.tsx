@@ -2,6 +2,7 @@
 
 import { type AuditRecord, listAudit } from '../../api/audit.ts';
 import { projects, users } from '../../api/identity.ts';
+import { deletedUsers } from '../../api/project-resources.ts';
 import { Checkbox, Select } from '../../components/fields.tsx';
 import { Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
@@ -48,8 +49,9 @@ function detailText([key, value]: readonly [string, string]): string {
 function Action({ of }: { readonly of: AuditRecord }) {
   const { description, method, path, action, request_id } = of;
   const given = of.resource_name ?? of.resource_id;
-  // Swift names a project's account after its ID.
-  const resource = given && (knownName(given.replace(/^AUTH_/, '')) ?? given);
+  // Swift names a project's account after its ID, and a share link's ID begins with its account.
+  const [, id = given ?? '', rest = ''] = /^AUTH_([^/]+)(.*)$/.exec(given ?? '') ?? [];
+  const resource = given && (knownName(id) ?? id) + rest;
   // The quota form also clears this older header.
   const details = Object.entries(of.details).filter(
     ([key, value]) => value || key !== 'x-account-meta-quota-bytes',
@@ -77,7 +79,11 @@ function Action({ of }: { readonly of: AuditRecord }) {
 }
 
 export function Audit() {
-  const allUsers = useCollection(users) ?? [];
+  const deleted = useCollection(deletedUsers)?.map(({ id, name }) => ({
+    id,
+    name: p.servers.deleted(name),
+  }));
+  const allUsers = [...(useCollection(users) ?? []), ...(deleted ?? [])];
   // Records name some projects only by ID.
   useCollection(projects);
   const flag = (name: string) => ({

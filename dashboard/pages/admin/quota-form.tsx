@@ -10,8 +10,8 @@ import {
   setObjectQuota,
   setVolumeQuotas,
 } from '../../api/quotas.ts';
-import { type RateLimits, rateLimitsOf, setRateLimits } from '../../api/rate-limits.ts';
-import { inSteps } from '../../api/steps.ts';
+import { type RateChange, type RateLimits, rateLimitsOf, setRates } from '../../api/rate-limits.ts';
+import { inSteps, type Step } from '../../api/steps.ts';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, Select, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
@@ -24,6 +24,8 @@ interface QuotaFormProps {
   readonly project: Project;
   readonly stored: Quotas;
   readonly limits: RateLimits | undefined;
+  /** The bucket whose rates are shown first; empty for the project. */
+  readonly first: string;
 }
 
 type Values = Readonly<Record<string, string>>;
@@ -35,25 +37,33 @@ const units: Partial<Record<QuotaName, SizeUnit>> = {
   gigabytes: 'GiB',
 };
 
-export async function showQuotaForm(project: Project): Promise<void> {
+export async function showQuotaForm(project: Project, bucket = ''): Promise<void> {
   const [stored, limits] = await Promise.all([quotasOf(project.id), rateLimitsOf(project.id)]);
-  showDialog(<QuotaForm project={project} stored={stored} limits={limits} />);
+  showDialog(
+    <QuotaForm
+      project={project}
+      stored={stored}
+      limits={limits}
+      first={limits?.has(bucket) ? bucket : ''}
+    />,
+  );
 }
 
-function QuotaForm({ project: { id, name }, stored, limits }: QuotaFormProps) {
+function QuotaForm({ project: { id, name }, stored, limits, first }: QuotaFormProps) {
   const names = quotaNames.filter((one) => stored[one] !== undefined);
   const rates = rateValues(limits ?? new Map());
-  const [values, bind] = useFields<Values>({
+  const [values, bind, , edited] = useFields<Values>({
     ...Object.fromEntries(names.map((one) => [one, quotaText(one, stored[one])])),
     ...rates,
-    bucket: '',
+    bucket: first,
   });
   const { bucket = '' } = values;
   const submit = async () => {
-    const typed = names.map((one) => [one, quotaIn(one, values[one])] as const);
-    const changed: Quotas = Object.fromEntries(typed.filter(([one, to]) => to !== stored[one]));
+    const changed: Quotas = Object.fromEntries(
+      names.filter((one) => one in edited).map((one) => [one, quotaIn(one, edited[one])]),
+    );
     const { objectBytes, instances, cores, ram, volumes, gigabytes } = changed;
-    const newLimits = limitsIn(values, [...(limits?.keys() ?? [])]);
+    const newRates = [...(limits?.keys() ?? [])].map((one) => [one, ratesIn(edited, one)] as const);
     // Only the compute API refuses a quota below the present use, so it comes first.
     await inSteps([
       (instances ?? cores ?? ram) !== undefined && [
@@ -62,10 +72,13 @@ function QuotaForm({ project: { id, name }, stored, limits }: QuotaFormProps) {
       ],
       (volumes ?? gigabytes) !== undefined && [w.nav.volumes, () => setVolumeQuotas(id, changed)],
       objectBytes !== undefined && [w.home.uses.files, () => setObjectQuota(id, objectBytes)],
-      Object.entries(rates).some(([one, value]) => values[one] !== value) && [
-        p.identity.rates.title,
-        () => setRateLimits(id, newLimits),
-      ],
+      ...newRates.map(
+        ([one, to]): Step | false =>
+          (to.requests !== undefined || to.bytes !== undefined) && [
+            one ? `${p.identity.rates.title} (${one})` : p.identity.rates.title,
+            () => setRates(id, one, to),
+          ],
+      ),
     ]);
   };
   return (
@@ -135,20 +148,19 @@ const rateValues = (limits: RateLimits): Values =>
   );
 
 /** Also checks the buckets whose fields are not shown. */
-function limitsIn(values: Values, buckets: readonly string[]): RateLimits {
-  const ratesOf = (bucket: string) => {
-    const checked = (kind: string, read: (text: string) => number | undefined) => {
-      const text = values[`${kind}/${bucket}`] ?? '';
-      const rate = read(text) ?? 0;
-      if (text === '' || (rate >= 1 && Number.isSafeInteger(rate))) return text && String(rate);
-      throw new Error(p.identity.rates.invalid(bucket || p.identity.rates.project));
-    };
-    if (/(b|bits?|bps|b\/s|bit\/s)\s*$/.test(values[`bytes/${bucket}`] ?? ''))
-      throw new Error(p.identity.rates.notBits);
-    return {
-      requests: checked('requests', Number),
-      bytes: checked('bytes', (text) => parseSize(text, 'MiB')),
-    };
+function ratesIn(edited: Partial<Values>, bucket: string): RateChange {
+  const checked = (kind: string, read: (text: string) => number | undefined) => {
+    const text = edited[`${kind}/${bucket}`];
+    if (text === undefined) return undefined;
+    if (text === '') return null;
+    const rate = read(text) ?? 0;
+    if (rate >= 1 && Number.isSafeInteger(rate)) return rate;
+    throw new Error(p.identity.rates.invalid(bucket || p.identity.rates.project));
   };
-  return new Map(buckets.map((bucket) => [bucket, ratesOf(bucket)]));
+  if (/(b|bits?|bps|b\/s|bit\/s)\s*$/.test(edited[`bytes/${bucket}`] ?? ''))
+    throw new Error(p.identity.rates.notBits);
+  return {
+    requests: checked('requests', Number),
+    bytes: checked('bytes', (text) => parseSize(text, 'MiB')),
+  };
 }

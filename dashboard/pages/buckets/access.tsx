@@ -13,7 +13,6 @@ import {
   endLinks,
   type Grant,
   grantsOf,
-  parseAcl,
   policyDocument,
   policyOf,
   setAccessLevel,
@@ -25,7 +24,7 @@ import {
 } from '../../api/buckets/permissions.ts';
 import { currentSession, may } from '../../api/session.ts';
 import { Button } from '../../components/button.tsx';
-import { Checkbox, Choice, Field, useFields } from '../../components/fields.tsx';
+import { Checkbox, Choice, Field, useFields, useSwitches } from '../../components/fields.tsx';
 import { confirmAction, Form } from '../../components/form.tsx';
 import type { IconName } from '../../components/icon.tsx';
 import { Card, Section } from '../../components/layout.tsx';
@@ -77,14 +76,16 @@ interface AccessProps extends BucketProps {
 export function AccessLevel({ bucket, access }: AccessProps) {
   // Links have a card of their own.
   const present = access.level === 'links' ? 'off' : access.level;
-  const [{ level }, bind] = useFields<{ level: string }>({ level: present });
+  const [{ level }, bind, , changed] = useFields<{ level: string }>({ level: present });
   const levels = new Set([
     'off',
     ...(present === 'list' ? [] : [present]),
     ...(present === 'custom' ? [] : chosenLevels),
   ] as const);
   const submit = async () => {
-    if (chosenLevels.some((one) => one === level)) await setAccessLevel(bucket, level);
+    // Saving Private also blocks public ACLs, which a new bucket still accepts.
+    const isWanted = level === 'off' || chosenLevels.some((one) => one === changed.level);
+    if (isWanted) await setAccessLevel(bucket, level);
   };
   return (
     <Form button={w.save} success={w.saved} submit={submit}>
@@ -242,7 +243,7 @@ function Mechanisms({ bucket }: BucketProps) {
             key={policy}
             stored={policy}
             templates={templates}
-            save={(text) => setPolicy(bucket, text)}
+            save={(text) => setPolicy(bucket, text, policy)}
           />
         )}
       </Card>
@@ -270,26 +271,13 @@ interface SettingsProps extends BucketProps {
 }
 
 function PublicAccessBlock({ bucket, access }: SettingsProps) {
-  const flags = useSignal(access.blocked);
+  const [bind, change] = useSwitches(blockFlags, access.blocked);
   return (
     <Card title={p.buckets.block}>
-      <Form
-        button={w.save}
-        success={w.saved}
-        submit={() => setPublicAccessBlock(bucket, flags.value)}
-      >
+      <Form button={w.save} success={w.saved} submit={() => setPublicAccessBlock(bucket, change)}>
         <div>
           {blockFlags.map((flag) => (
-            <Checkbox
-              key={flag}
-              label={p.buckets.blockFlags[flag]}
-              value={flags.value.includes(flag)}
-              set={(isOn) =>
-                (flags.value = isOn
-                  ? [...flags.value, flag]
-                  : flags.value.filter((other) => other !== flag))
-              }
-            />
+            <Checkbox key={flag} label={p.buckets.blockFlags[flag]} {...bind(flag)} />
           ))}
         </div>
       </Form>
@@ -298,17 +286,13 @@ function PublicAccessBlock({ bucket, access }: SettingsProps) {
 }
 
 function SwiftAcls({ bucket, access }: SettingsProps) {
-  const [{ read, write }, bind] = useFields({
+  const [, bind, , changed] = useFields({
     read: access.readAcl.join(', '),
     write: access.writeAcl.join(', '),
   });
   return (
     <Card title="Swift ACL">
-      <Form
-        button={w.save}
-        success={w.saved}
-        submit={() => setSwiftAcls(bucket, { readAcl: parseAcl(read), writeAcl: parseAcl(write) })}
-      >
+      <Form button={w.save} success={w.saved} submit={() => setSwiftAcls(bucket, changed)}>
         <Field label={p.buckets.readers} hint={p.buckets.readersHint} {...bind('read')} />
         <Field label={p.buckets.writers} hint={p.hints.writers} {...bind('write')} />
       </Form>

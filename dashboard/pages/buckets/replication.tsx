@@ -4,8 +4,8 @@ import { buckets } from '../../api/buckets/listing.ts';
 import { addReplicationRule, type ReplicationRule } from '../../api/buckets/replication.ts';
 import { xmlAll, xmlText } from '../../api/buckets/requests.ts';
 import { type BucketReplication, bucketReplicationOf, regions } from '../../api/cluster/regions.ts';
-import { sessionIdOf } from '../../api/session.ts';
-import { quote } from '../../components/command.tsx';
+import { isOperator, sessionIdOf } from '../../api/session.ts';
+import { lineText } from '../../components/command.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Checkbox, Field, Select, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
@@ -48,9 +48,18 @@ export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: 
       )}
       {found?.copies.length === 0 && hasRegions && (
         <Card title={p.replication.regions} hint={p.replication.onlyHere}>
-          <CodeBlock
-            text={`pileus policy apply POLICY AUTH_${sessionIdOf('project')} ${quote(bucket)}`}
-          />
+          {isOperator() && (
+            <CodeBlock
+              text={lineText([
+                'pileus',
+                'policy',
+                'apply',
+                'POLICY',
+                `AUTH_${sessionIdOf('project')}`,
+                bucket,
+              ])}
+            />
+          )}
         </Card>
       )}
       <RuleTable

@@ -53,7 +53,7 @@ export function RuleTable(props: RuleTableProps) {
             stored !== undefined && {
               label: p.buckets.editXml,
               icon: 'code',
-              run: () => showDialog(<XmlEditor title={title} stored={stored} />),
+              run: () => showDialog(<XmlEditor {...{ bucket, kind, title, stored }} />),
             },
             { label: p.buckets.addRule, icon: 'add', run: () => showDialog(form) },
           ]}
@@ -90,10 +90,20 @@ export function RuleTable(props: RuleTableProps) {
   );
 }
 
-function XmlEditor({ title, stored }: { readonly title: string; readonly stored: RuleDocument }) {
-  const [{ text }, bind] = useFields({
+type XmlEditorProps = Pick<RuleTableProps, 'bucket' | 'kind' | 'title'> & {
+  readonly stored: RuleDocument;
+};
+
+function XmlEditor({ bucket, kind, title, stored }: XmlEditorProps) {
+  const [, bind, , { text }] = useFields({
     text: stored.root.children.length === 0 ? '' : indentedXml(stored.root),
   });
+  const submit = async () => {
+    if (text === undefined) return;
+    const { root, save } = await ruleDocumentOf(bucket, kind);
+    if (!root.isEqualNode(stored.root)) throw new Error(w.changedMeanwhile);
+    await save(text);
+  };
   return (
     <FormDialog
       title={title}
@@ -101,7 +111,7 @@ function XmlEditor({ title, stored }: { readonly title: string; readonly stored:
       button={w.save}
       success={w.saved}
       errors={{ text: ['*'] }}
-      submit={() => stored.save(text)}
+      submit={submit}
     >
       <Field label="XML" hint={p.buckets.emptyDeletes} {...bind('text')} rows={24} isCode focus />
     </FormDialog>

@@ -2,6 +2,7 @@
 
 import {
   type BucketInfo,
+  changeDefaultRetention,
   type DefaultEncryption,
   type DefaultRetention,
   enableObjectLock,
@@ -9,7 +10,6 @@ import {
   objectLockOf,
   setBucketQuota,
   setEncryption,
-  setObjectLock,
 } from '../../api/buckets/buckets.ts';
 import { accessOf } from '../../api/buckets/permissions.ts';
 import { xml, xmlAll, xmlTexts } from '../../api/buckets/requests.ts';
@@ -136,7 +136,7 @@ function encryptionText(encryption: DefaultEncryption | null): string {
 }
 
 function Quota({ bucket, info }: SettingsProps) {
-  const [{ bytes, count }, bind] = useFields({
+  const [, bind, , { bytes, count }] = useFields({
     bytes: info.quotaBytes === undefined ? '' : sizeText(info.quotaBytes),
     count: String(info.quotaCount ?? ''),
   });
@@ -151,7 +151,7 @@ function Quota({ bucket, info }: SettingsProps) {
         success={w.saved}
         submit={() =>
           setBucketQuota(bucket, {
-            bytes: String(parseSize(bytes) ?? ''),
+            bytes: bytes && String(parseSize(bytes)),
             count,
           })
         }
@@ -173,9 +173,9 @@ function DefaultRetentionForm({
   bucket,
   stored,
 }: BucketProps & { readonly stored: DefaultRetention }) {
-  const [retention, bind] = useFields(stored);
+  const [retention, bind, , changed] = useFields(stored);
   return (
-    <Form button={w.save} success={w.saved} submit={() => setObjectLock(bucket, retention)}>
+    <Form button={w.save} success={w.saved} submit={() => changeDefaultRetention(bucket, changed)}>
       <Select
         label={p.buckets.defaultRetention}
         hint={p.buckets.modeHint}

@@ -1,6 +1,8 @@
 /** The current incident: its cause, the risk and the remedy. */
+
 import type { ComponentChildren } from 'preact';
 import { type Health, health } from '../../api/cloud.ts';
+import { lineText } from '../../components/command.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { DetailList } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
@@ -136,7 +138,7 @@ function NoAnswer({ last, cause }: { readonly last: Health; readonly cause: stri
           [p.cluster.atRisk]: silent && <Consequences of={silent.ifLost} />,
           [p.cluster.whatToDo]: (
             <>
-              {p.cluster.checkStatus} <code>pileus status</code>
+              {p.cluster.checkStatus} <code>{lineText(['pileus', 'status'])}</code>
             </>
           ),
           [p.cluster.otherMembers]: others.length > 0 && (

@@ -1,5 +1,7 @@
 /** The latest messages of the controller's log. */
+
 import { type LogEntry, recentLog } from '../../api/cluster/machines.ts';
+import { lineText } from '../../components/command.tsx';
 import { Filter, matchesFilter } from '../../components/fields.tsx';
 import { Page, Tabs } from '../../components/layout.tsx';
 import { State } from '../../components/state.tsx';
@@ -41,7 +43,7 @@ export function LogPage() {
         ]}
       />
       <small>
-        {words.more} <code>pileus logs</code>
+        {words.more} <code>{lineText(['pileus', 'logs'])}</code>
       </small>
     </Page>
   );

@@ -4,6 +4,7 @@ import { useSignal } from '@preact/signals';
 import type { Health } from '../../api/cloud.ts';
 import { invite, joinPlanOf } from '../../api/cluster/machines.ts';
 import { currentSession } from '../../api/session.ts';
+import { lineText } from '../../components/command.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
@@ -54,7 +55,9 @@ export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: H
       {machines.length === 1 && machines[0]?.address.startsWith('127.') && (
         <>
           <p>{p.cluster.onLoopback}</p>
-          <CodeBlock text="pileus down && pileus up --host ADDRESS" />
+          <CodeBlock
+            text={`${lineText(['pileus', 'down'])} && ${lineText(['pileus', 'up', '--host', 'ADDRESS'])}`}
+          />
         </>
       )}
       {currentSession.value?.may.includes('member:invite') ? (
@@ -62,7 +65,7 @@ export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: H
       ) : (
         <>
           <p>{p.cluster.tokenByCommand}</p>
-          <CodeBlock text="pileus invite" />
+          <CodeBlock text={lineText(['pileus', 'invite'])} />
         </>
       )}
       <h3>3. {p.cluster.runJoin}</h3>

@@ -1,9 +1,11 @@
 /** The operator's part of the home page: health, capacity, traffic and the largest resources. */
+
 import type { ComponentChildren } from 'preact';
 import { type Health, type Host, health, hosts } from '../../api/cloud.ts';
 import { type History, historyOf } from '../../api/cluster/overview.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
+import { lineText } from '../../components/command.tsx';
 import { Card, DetailList, Section, Tile } from '../../components/layout.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { ago, duration, integer, moment, size, w } from '../../i18n/index.ts';
@@ -184,7 +186,7 @@ function BackupTile({ protection, problems }: NonNullable<Health['backup']>) {
       value={newest ? ago(newest.startedUs / 1000) : p.cloud.noBackup}
     >
       <small>
-        {protection ? proof : <code>pileus backup protect</code>}
+        {protection ? proof : <code>{lineText(['pileus', 'backup', 'protect'])}</code>}
         {problems.length > 0 && ` · ${p.cloud.backupFailing}`}
       </small>
     </Tile>

@@ -1,4 +1,5 @@
 /** The live load on S3 and Swift by project, bucket and key. */
+
 import {
   currentTop,
   switchKey,
@@ -6,8 +7,10 @@ import {
   type TopRow,
   topGroups,
 } from '../../api/cluster/top.ts';
+import { type Project, projects } from '../../api/identity.ts';
+import type { ActionList } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
-import { Commands } from '../../components/command.tsx';
+import { Commands, lineText } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
@@ -15,9 +18,11 @@ import { Page, Tabs } from '../../components/layout.tsx';
 import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { latency, rate, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolling } from '../../live/use-polled.ts';
 import { queryParam, withQuery } from '../../routes.ts';
+import { showQuotaForm } from '../admin/quota-form.tsx';
 
 type Row = TopRow & { readonly id: string };
 
@@ -30,6 +35,7 @@ export function TopPage() {
   const group = topGroups.find((name) => name === queryParam('by')) ?? 'project';
   const [top, source] = useLoaded('top', currentTop, refreshMs);
   usePolling(source, refreshMs);
+  const all = useCollection(projects);
   const switches = (['suspend', 'resume'] as const).map((verb) => (
     <Button key={verb} do={() => showDialog(<KeySwitch verb={verb} accessKey="" />)}>
       {words.switches[verb]}
@@ -52,7 +58,11 @@ export function TopPage() {
         source={source}
         empty={['usage', words.none]}
         columns={columnsOf(group)}
-        actions={({ name }) => [
+        actions={({ name, project }) => [
+          ...limitActions(
+            all?.find((one) => [one.name, one.id].includes(group === 'project' ? name : project)),
+            group === 'bucket' ? name : '',
+          ),
           group === 'key' &&
             /^(?!sha256:)./.test(name) && {
               label: p.access.suspend,
@@ -62,11 +72,21 @@ export function TopPage() {
         ]}
       />
       <small>
-        {top?.is_sampled && words.sampled} {words.about} <code>pileus requests</code>
+        {top?.is_sampled && words.sampled} {words.about}{' '}
+        <code>{lineText(['pileus', 'requests'])}</code>
       </small>
     </Page>
   );
 }
+
+const limitActions = (project: Project | undefined, bucket: string): ActionList => [
+  project !== undefined && {
+    label: p.identity.rates.title,
+    icon: 'usage',
+    isInline: true,
+    run: () => showQuotaForm(project, bucket),
+  },
+];
 
 const columnsOf = (group: TopGroup) => [
   textColumn<Row>(

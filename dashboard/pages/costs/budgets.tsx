@@ -1,13 +1,14 @@
-/** Monthly budgets of the project. */
+/** Monthly budgets of the project, and those of all projects. */
 
+import { currentSession, isOperator } from '../../api/session.ts';
 import { type Budget, budgets, deleteBudget, setBudget, shareOf } from '../../api/usage/budgets.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog, nameErrors } from '../../components/form.tsx';
-import { Meter, Section } from '../../components/layout.tsx';
-import { nameColumn, Table } from '../../components/table.tsx';
+import { DetailList, Meter, Section } from '../../components/layout.tsx';
+import { nameColumn, Table, textColumn } from '../../components/table.tsx';
 import { money, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
@@ -17,11 +18,19 @@ const formatOf =
   (value: number) =>
     money(value, currency || 'EUR');
 
-export const Budgets = () => (
+const scopeText = (isAll: boolean) =>
+  isAll ? p.usage.everybody : (currentSession.value?.project?.name ?? '');
+
+interface ScopeProps {
+  /** The page shows the costs of all projects, which a new budget then counts. */
+  readonly isAll: boolean;
+}
+
+export const Budgets = ({ isAll }: ScopeProps) => (
   <Section
     title={p.costs.budgets}
     actions={
-      <Button icon="add" do={() => showDialog(<NewBudget />)}>
+      <Button icon="add" do={() => showDialog(<NewBudget isAll={isAll} />)}>
         {p.costs.setBudget}
       </Button>
     }
@@ -32,6 +41,7 @@ export const Budgets = () => (
       empty={['costs', p.costs.budgetHint]}
       columns={[
         nameColumn('costs'),
+        isOperator() && textColumn<Budget>(w.project, (row) => scopeText(row.all_projects)),
         {
           title: p.costs.spent,
           sort: shareOf,
@@ -50,14 +60,15 @@ export const Budgets = () => (
   </Section>
 );
 
-function NewBudget() {
+function NewBudget({ isAll }: ScopeProps) {
   const [{ name, amount }, bind] = useFields({ name: '', amount: '' });
   return (
     <FormDialog
       title={p.costs.setBudget}
       errors={{ name: nameErrors, amount: ['amount'] }}
-      submit={() => setBudget(name.trim(), amount)}
+      submit={() => setBudget(name.trim(), amount, isAll)}
     >
+      <DetailList of={{ [w.project]: scopeText(isAll) }} />
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
       <Field
         label={p.costs.most}

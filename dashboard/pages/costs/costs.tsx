@@ -45,7 +45,7 @@ export function Costs() {
       {books !== undefined && books.length > 0 && (
         <>
           <View currency={currencyIn(books, Date.now())} />
-          <Budgets />
+          <Budgets isAll={isAll} />
           <PriceBooks books={books} />
           <Invoices project={isAll ? undefined : currentSession.value?.project?.id} />
         </>

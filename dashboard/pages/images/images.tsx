@@ -1,8 +1,17 @@
 /** Images, and uploading them. */
 
-import { deleteImage, type Image, images, sendImage, setImagePublic } from '../../api/images.ts';
+import { serversOfImage } from '../../api/compute.ts';
+import {
+  deleteImage,
+  hasMembers,
+  type Image,
+  images,
+  sendImage,
+  setImagePublic,
+} from '../../api/images.ts';
 import { currentSession, isOperator } from '../../api/session.ts';
 import { deleteAction } from '../../components/actions.tsx';
+import { Affected } from '../../components/affected.tsx';
 import type { Dropped } from '../../components/dropped.ts';
 import { confirmAction } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
@@ -12,12 +21,12 @@ import {
   numberColumn,
   statusColumn,
   Table,
-  textColumn,
   timeColumn,
 } from '../../components/table.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
 import { go } from '../../routes.ts';
 import { DropOverlay, FileButton } from '../../transfers/pickers.tsx';
 import { enqueue } from '../../transfers/queue.ts';
@@ -30,6 +39,29 @@ const take = (files: readonly Dropped[]) =>
       run: (control) => sendImage(file, control),
     })),
   );
+
+const isOwn = ({ owner }: Image) => owner === currentSession.value?.project?.id;
+
+/** Each row costs a request. */
+const sharingDelayMs = 10_000;
+
+function Sharing({ id }: { readonly id: string }) {
+  const [isShared, source] = useLoaded(id, () => hasMembers(id), sharingDelayMs);
+  if (isShared === undefined) return source.problem.value ? w.unknown : null;
+  return p.images.visibilities[isShared ? 'shared' : 'private'];
+}
+
+async function askToDelete(image: Image): Promise<void> {
+  const names = (await serversOfImage(image.id)).map(displayName);
+  if (names.length === 0) return void deleteAction(image, deleteImage).run();
+  const warning = (
+    <>
+      <p>{p.images.inUse}</p>
+      <Affected label={w.nav.servers} names={names} />
+    </>
+  );
+  confirmAction(w.deleteNamed(displayName(image)), warning, () => deleteImage(image.id));
+}
 
 export const Images = () => (
   <Page
@@ -44,10 +76,16 @@ export const Images = () => (
       columns={[
         nameColumn('image'),
         statusColumn(p.imageStates),
-        textColumn(
-          p.images.visibility,
-          (row) => p.images.visibilities[row.visibility] ?? row.visibility,
-        ),
+        {
+          title: p.images.visibility,
+          sort: (row) => row.visibility,
+          cell: (row) =>
+            isOwn(row) && row.visibility === 'shared' ? (
+              <Sharing id={row.id} />
+            ) : (
+              (p.images.visibilities[row.visibility] ?? row.visibility)
+            ),
+        },
         numberColumn(w.size, (row) => row.size, size),
         timeColumn(w.created, (row) => row.created_at),
       ]}
@@ -75,7 +113,8 @@ export const Images = () => (
         },
         {
           ...deleteAction(image, deleteImage),
-          disabled: image.owner !== currentSession.value?.project?.id || image.protected,
+          run: () => askToDelete(image),
+          disabled: !isOwn(image) || image.protected,
         },
       ]}
     />

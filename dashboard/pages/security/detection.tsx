@@ -10,7 +10,7 @@ import {
   tapServices,
 } from '../../api/functions/security.ts';
 import { showDialog } from '../../components/dialog.tsx';
-import { Field, Select, useFields } from '../../components/fields.tsx';
+import { Field, Select, useFields, useSwitches } from '../../components/fields.tsx';
 import { confirmedDelete, FormDialog } from '../../components/form.tsx';
 import { Page, Section } from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
@@ -49,7 +49,7 @@ export function Detection() {
                 <EditPorts
                   options={ports}
                   value={sourcesOf(row)}
-                  save={(ids) => mirrorPorts(row.id, ids)}
+                  save={(change) => mirrorPorts(row.id, change)}
                 />,
               ),
           },
@@ -93,21 +93,24 @@ export function Detection() {
 
 function NewDetector() {
   const options = usePorts(false);
-  const [{ name, ports, port_id }, bind] = useFields({
+  const [{ name, port_id }, bind] = useFields({
     name: '',
-    ports: [] as string[],
     port_id: '',
   });
-  const types = [port_id ? 'service' : 'detector', ...ports.map(() => 'flow')];
+  const [bindPort, change] = useSwitches(
+    options.map(({ id }) => id),
+    [],
+  );
+  const types = [port_id ? 'service' : 'detector', ...change([]).map(() => 'flow')];
   return (
     <FormDialog
       title={p.security.createDetector}
       submit={() =>
-        mirrorPorts(port_id ? { name, port_id } : { name, detector: 'suricata' }, ports)
+        mirrorPorts(port_id ? { name, port_id } : { name, detector: 'suricata' }, change)
       }
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
-      <PortChoice options={options} {...bind('ports')} />
+      <PortChoice options={options} bind={bindPort} />
       <Select
         label={p.security.inspectedBy}
         hint={p.security.inspectedByHint}

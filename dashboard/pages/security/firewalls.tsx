@@ -1,13 +1,13 @@
 /** The project's firewall groups. */
 import {
+  changeFirewallPorts,
   createFirewall,
   deleteFirewall,
   type Firewall,
   firewalls,
-  updateFirewall,
 } from '../../api/functions/security.ts';
 import { showDialog } from '../../components/dialog.tsx';
-import { Field, splitList, useFields } from '../../components/fields.tsx';
+import { Field, splitList, useFields, useSwitches } from '../../components/fields.tsx';
 import { confirmedDelete, FormDialog, nameErrors } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
@@ -43,7 +43,7 @@ export function Firewalls({ id }: { readonly id: string | undefined }) {
                 <EditPorts
                   options={ports}
                   value={row.ports}
-                  save={(ids) => updateFirewall(row.id, { ports: ids })}
+                  save={(change) => changeFirewallPorts(row.id, change)}
                 />,
               ),
           },
@@ -61,11 +61,16 @@ export function Firewalls({ id }: { readonly id: string | undefined }) {
 }
 
 function NewFirewall() {
-  const [{ name, ports, open }, bind] = useFields({
+  const [{ name, open }, bind] = useFields({
     name: '',
-    ports: [] as string[],
     open: '22, 80, 443',
   });
+  const options = usePorts(true);
+  const [bindPort, change] = useSwitches(
+    options.map(({ id }) => id),
+    [],
+  );
+  const ports = change([]);
   return (
     <FormDialog
       title={p.security.createFirewall}
@@ -73,7 +78,7 @@ function NewFirewall() {
       submit={() => createFirewall(name, ports, splitList(open.replaceAll('-', ':')))}
     >
       <Field label={w.name} hint={p.hints.name} {...bind('name')} focus required />
-      <PortChoice options={usePorts(true)} {...bind('ports')} />
+      <PortChoice options={options} bind={bindPort} />
       <Field label={p.security.openPorts} hint={p.security.openPortsHint} {...bind('open')} />
       <Price of={[{ kind: 'firewall', facts: { ports: ports.length } }]} />
     </FormDialog>

@@ -2,7 +2,7 @@
 import { servers } from '../../api/compute.ts';
 import { projectPorts } from '../../api/functions/security.ts';
 import { routers } from '../../api/topology.ts';
-import { Checkbox, useFields } from '../../components/fields.tsx';
+import { Checkbox, type ListChange, useSwitches } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { displayName } from '../../components/name.tsx';
 import { w } from '../../i18n/index.ts';
@@ -35,19 +35,13 @@ interface PortsProps {
 
 export const PortChoice = ({
   options,
-  value,
-  set,
-}: PortsProps & { readonly set: (ids: string[]) => void }) => (
+  bind,
+}: Pick<PortsProps, 'options'> & { readonly bind: ReturnType<typeof useSwitches>[0] }) => (
   <fieldset>
     <legend>{p.security.appliesTo}</legend>
     {options.length === 0 && <p class="muted">{w.none}</p>}
     {options.map(({ id, name }) => (
-      <Checkbox
-        key={id}
-        label={name}
-        value={value.includes(id)}
-        set={(isOn) => set(isOn ? [...value, id] : value.filter((one) => one !== id))}
-      />
+      <Checkbox key={id} label={name} {...bind(id)} />
     ))}
   </fieldset>
 );
@@ -56,11 +50,14 @@ export function EditPorts({
   options,
   value,
   save,
-}: PortsProps & { readonly save: (ids: readonly string[]) => Promise<unknown> }) {
-  const [{ ports }, bind] = useFields({ ports: value });
+}: PortsProps & { readonly save: (change: ListChange) => Promise<unknown> }) {
+  const [bind, change] = useSwitches(
+    options.map(({ id }) => id),
+    value,
+  );
   return (
-    <FormDialog title={p.security.editPorts} button={w.save} submit={() => save(ports)}>
-      <PortChoice options={options} {...bind('ports')} />
+    <FormDialog title={p.security.editPorts} button={w.save} submit={() => save(change)}>
+      <PortChoice options={options} bind={bind} />
     </FormDialog>
   );
 }

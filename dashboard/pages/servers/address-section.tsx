@@ -1,6 +1,5 @@
 /** The IP addresses and security groups of a server. */
 
-import { useSignal } from '@preact/signals';
 import type { Server } from '../../api/compute.ts';
 import {
   allocateFloatingIp,
@@ -18,7 +17,7 @@ import { RowActions } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { showDialog } from '../../components/dialog.tsx';
-import { Checkbox, Field, useFields } from '../../components/fields.tsx';
+import { Checkbox, Field, useFields, useSwitches } from '../../components/fields.tsx';
 import { Form, FormDialog } from '../../components/form.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ResourceName } from '../../components/name.tsx';
@@ -97,7 +96,7 @@ export function Addresses({ server }: { readonly server: Server }) {
           actions={
             <Button
               icon="edit"
-              do={() => showDialog(<EditGroups ports={ports} groups={groups} used={used} />)}
+              do={() => showDialog(<EditGroups server={server} groups={groups} used={used} />)}
             >
               {w.edit}
             </Button>
@@ -116,38 +115,32 @@ export function Addresses({ server }: { readonly server: Server }) {
 }
 
 function EditGroups({
-  ports,
+  server,
   groups,
   used,
 }: {
-  readonly ports: readonly Port[];
+  readonly server: Server;
   readonly groups: readonly SecurityGroup[];
   readonly used: readonly string[];
 }) {
-  const chosen = useSignal(used);
-  // Ports may differ in their groups, so only the difference is applied to each.
+  const [bind, change] = useSwitches(
+    groups.map(({ id }) => id),
+    used,
+  );
   const submit = async () => {
-    const added = chosen.value.filter((id) => !used.includes(id));
-    for (const port of ports)
-      await setPortGroups(port.id, [
-        ...port.security_groups.filter((id) => chosen.value.includes(id)),
-        ...added,
-      ]);
+    for (const port of await listNetworking<Port>('ports', { device_id: server.id }))
+      await setPortGroups(port.id, change(port.security_groups));
   };
   return (
-    <FormDialog title={w.nav.securityGroups} button={w.save} kind="middle" submit={submit}>
+    <FormDialog
+      title={`${w.nav.securityGroups}: ${server.name}`}
+      button={w.save}
+      kind="middle"
+      submit={submit}
+    >
       <div>
         {groups.map(({ id, name }) => (
-          <Checkbox
-            key={id}
-            label={name}
-            value={chosen.value.includes(id)}
-            set={(isOn) =>
-              (chosen.value = isOn
-                ? [...chosen.value, id]
-                : chosen.value.filter((other) => other !== id))
-            }
-          />
+          <Checkbox key={id} label={name} {...bind(id)} />
         ))}
       </div>
     </FormDialog>

@@ -1,11 +1,12 @@
 /** The page of one server. */
 
 import { useEffect } from 'preact/hooks';
-import { findServer, type Server } from '../../api/compute.ts';
+import { findServer, runServerAction, type Server } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { finishServers } from '../../api/server-access.ts';
 import { may } from '../../api/session.ts';
 import { PageActions } from '../../components/actions.tsx';
+import { Button } from '../../components/button.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, DetailList, isMissing, Page, PendingPage } from '../../components/layout.tsx';
 import { lazy } from '../../components/lazy.tsx';
@@ -66,7 +67,8 @@ function Sections({ server }: { readonly server: Server }) {
     <>
       {isLockedOut(server) && (
         <p class="notice">
-          {p.server.locked} <code>openstack server unlock {id}</code>
+          {p.server.locked}{' '}
+          <Button do={() => runServerAction(id, 'unlock', null)}>{p.server.unlock}</Button>
         </p>
       )}
       {status === 'ERROR' && (

@@ -27,7 +27,7 @@ export function Snapshots({ server }: { readonly server: Server }) {
     .toSorted((a, b) => b.created_at.localeCompare(a.created_at));
   const [undoPoints = [], source] = useLoaded(server.id, () => serverUndoPoints(server.id));
   const ask = (title: string, time: string, revert: () => Promise<unknown>) => {
-    const text = words.revertingServer(inlineName(server.name), formatDateTime(time));
+    const text = words.revertingServer(inlineName(server.name), moment(time));
     const warning = [text, words.serverKeeps, words.serverUndo].map((one) => (
       <p key={one}>{one}</p>
     ));
@@ -80,7 +80,7 @@ export function Snapshots({ server }: { readonly server: Server }) {
         {made.map((image) => (
           <li key={image.id}>
             <span>
-              <Name of={image.name} /> <small>{formatDateTime(image.created_at)}</small>
+              <Name of={image.name} /> <small>{moment(image.created_at)}</small>
             </span>
             <Button disabled={image.status !== 'active' || isBusy} do={() => goBack(image)}>
               {image.status === 'active' ? p.server.goBack : p.states.WORKING}

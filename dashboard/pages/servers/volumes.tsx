@@ -1,6 +1,6 @@
 /** The volumes that are attached to a server. */
 
-import { attach, attachmentsOf, detach, type Server } from '../../api/compute.ts';
+import { attach, attachmentsOf, type Server } from '../../api/compute.ts';
 import { Problem } from '../../api/http.ts';
 import {
   createVolume,
@@ -25,6 +25,7 @@ import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { sizeIn } from '../../sizes.ts';
+import { askToDetach, isBootDevice } from '../volumes/detach.tsx';
 import { isLockedOut, takesVolumes } from './server-kinds.ts';
 
 /** If the server refuses the new volume, which is still empty, it is deleted again. */
@@ -43,7 +44,8 @@ async function addVolume(server: Server, name: string, gibs: number): Promise<vo
 
 export function ServerVolumes({ server }: { readonly server: Server }) {
   const [attached, source] = useLoaded(server.id, () => attachmentsOf(server.id));
-  const all = useCollection(volumes) ?? [];
+  const loaded = useCollection(volumes);
+  const all = loaded ?? [];
   const type = useCollection(defaultType)?.[0]?.name;
   const available = all.filter(({ id, status }) => status === 'available' && !isDeleting(id));
   const [{ size, existing }, bind, reset] = useFields({
@@ -59,34 +61,35 @@ export function ServerVolumes({ server }: { readonly server: Server }) {
       <LoadProblem of={source} />
       {attached?.length === 0 && <p class="muted">{p.server.noDisks}</p>}
       <ul class="rows">
-        {attached?.map(({ volumeId, device }) => {
-          const volume = all.find(({ id }) => id === volumeId);
-          const isRoot = /[hsv]da$/.test(device);
-          const label = volume?.name || (isRoot ? p.servers.bootVolume : volumeId);
-          return (
-            <li key={volumeId}>
-              <span class="actions">
-                <ResourceName of={label} icon="volume" href={`/volumes/${volumeId}`} />
-                <small>
-                  {device}
-                  {volume && ` · ${volume.size} GiB`}
-                </small>
-              </span>
-              <RowActions
-                name={label}
-                of={[
-                  !isRoot &&
-                    mayDetach && {
-                      label: p.volumes.detach,
-                      icon: 'unlink',
-                      isInline: true,
-                      run: () => detach(server.id, volumeId),
-                    },
-                ]}
-              />
-            </li>
-          );
-        })}
+        {(loaded || volumes.problem.value) &&
+          attached?.map(({ volumeId, device }) => {
+            const volume = all.find(({ id }) => id === volumeId);
+            const isRoot = isBootDevice(device);
+            const label = volume?.name || (isRoot ? p.servers.bootVolume : volumeId);
+            return (
+              <li key={volumeId}>
+                <span class="actions">
+                  <ResourceName of={label} icon="volume" href={`/volumes/${volumeId}`} />
+                  <small>
+                    {device}
+                    {volume && ` · ${volume.size} GiB`}
+                  </small>
+                </span>
+                <RowActions
+                  name={label}
+                  of={[
+                    !isRoot &&
+                      mayDetach && {
+                        label: p.volumes.detach,
+                        icon: 'unlink',
+                        isInline: true,
+                        run: () => askToDetach({ id: volumeId, name: label }, server.id),
+                      },
+                  ]}
+                />
+              </li>
+            );
+          })}
       </ul>
       <Form
         isInline

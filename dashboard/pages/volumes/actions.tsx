@@ -1,6 +1,6 @@
 /** A volume's actions and their forms. */
 
-import { attach, deletedServers, detach, servers, settleDeletedServer } from '../../api/compute.ts';
+import { attach, deletedServers, servers, settleDeletedServer } from '../../api/compute.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { createBackup } from '../../api/volumes/backups.ts';
 import {
@@ -25,9 +25,11 @@ import { notify } from '../../components/toasts.tsx';
 import { inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { go } from '../../routes.ts';
 import { sizeIn } from '../../sizes.ts';
 import { takesVolumes } from '../servers/server-kinds.ts';
 import { askToDelete } from './delete.tsx';
+import { askToDetach, isBootDevice } from './detach.tsx';
 import { NewExport } from './exports.tsx';
 import { typeName } from './type-name.ts';
 
@@ -41,6 +43,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
   const serverId = isStorageOnly()
     ? undefined
     : volume.attachments.find((one) => one.server_id)?.server_id;
+  const isBoot = volume.attachments.some((one) => one.server_id && isBootDevice(one.device));
   const deleted = deletedServers.items.value?.find((server) => server.id === serverId);
   const server = servers.items.value?.find((one) => one.id === serverId);
   const copying: typeof namingAction = (label, icon, initial, create) => ({
@@ -64,23 +67,25 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
         icon: 'link',
         run: () => showDialog(<AttachVolume volume={volume} />),
       },
-    typeof serverId === 'string' && {
-      label: p.volumes.detach,
-      icon: 'unlink',
-      // It would shut the server off.
-      disabled: server?.status === 'SUSPENDED',
-      run: () =>
-        deleted
-          ? confirmAction(w.deleteForGood(deleted.name), p.volumes.heldByDeleted, () =>
-              settleDeletedServer(serverId, false),
-            )
-          : detach(serverId, id),
-    },
+    typeof serverId === 'string' &&
+      (deleted !== undefined || !isBoot) && {
+        label: p.volumes.detach,
+        icon: 'unlink',
+        // It would shut the server off.
+        disabled: server?.status === 'SUSPENDED',
+        run: () =>
+          deleted
+            ? confirmAction(w.deleteForGood(deleted.name), p.volumes.heldByDeleted, () =>
+                settleDeletedServer(serverId, false),
+              )
+            : askToDetach(volume, serverId),
+      },
     copying(p.server.snapshot, 'snapshot', dated, (chosen) => createSnapshot(id, chosen)),
     copying(p.volumes.backUp, 'backup', dated, (chosen) => createBackup(volume, chosen)),
-    copying(p.volumes.copy, 'copy', p.volumes.copyOf(name), (chosen) =>
-      beginVolume({ name: chosen, source_volid: id }),
-    ),
+    copying(p.volumes.copy, 'copy', p.volumes.copyOf(name), async (chosen) => {
+      const clone = await beginVolume({ name: chosen, source_volid: id });
+      if (place === 'page') go(`/volumes/${clone}`);
+    }),
     {
       label: p.volumes.grow,
       icon: 'extend',

@@ -23,7 +23,7 @@ import {
   Table,
   timeColumn,
 } from '../../components/table.tsx';
-import { formatDateTime, inlineName, w } from '../../i18n/index.ts';
+import { inlineName, moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
@@ -52,7 +52,7 @@ export const mayRevert = (volume: Volume | undefined): boolean =>
 export function snapshotActions(row: Snapshot, volume: Volume | undefined): readonly Action[] {
   const { reverting, revertWhy } = p.volumes.points;
   const name = inlineName(volume?.name || row.volume_id);
-  const text = `${reverting(name, formatDateTime(row.created_at))} ${revertWhy}`;
+  const text = `${reverting(name, moment(row.created_at))} ${revertWhy}`;
   return [
     {
       label: p.server.goBack,

@@ -1,29 +1,42 @@
-/** Deleting a volume, which asks first unless the volume is known to be empty. */
-import { statisticsOf } from '../../api/volumes/statistics.ts';
+/** Deleting volumes, which asks first unless a single volume is known to be empty. */
+import { statisticsMax, statisticsOf } from '../../api/volumes/statistics.ts';
 import { deleteVolume, snapshots, type Volume } from '../../api/volumes/volumes.ts';
 import { confirmAction } from '../../components/form.tsx';
 import { displayName } from '../../components/name.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import type { Named } from '../../live/collection.ts';
 import { deleteLater } from '../../live/pending-deletes.ts';
 import { currentLocation, replace } from '../../routes.ts';
 
+/** What is deleted with the volumes; empty for nothing. The page's figures may predate a write. */
+export async function lossOf(rows: readonly Named[]): Promise<string> {
+  const ids = rows.map(({ id }) => id);
+  const [figures, all] = await Promise.all([
+    ids.length > statisticsMax ? undefined : statisticsOf(ids),
+    snapshots.get(),
+  ]);
+  const known = figures?.statistics.flatMap(({ used_bytes }) => used_bytes ?? []) ?? [];
+  const usedBytes = known.reduce((sum, bytes) => sum + bytes, 0);
+  const chosen = new Set(ids);
+  const count = all.filter(({ volume_id }) => chosen.has(volume_id)).length;
+  const words = ids.length === 1 ? p.volumes.deleting : p.volumes.deletingSeveral;
+  return [
+    known.length < ids.length ? words.unknownData : usedBytes > 0 && words.data(size(usedBytes)),
+    count > 0 && words.snapshots(count),
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
 export async function askToDelete(volume: Volume): Promise<void> {
   const { id } = volume;
-  // The figures on the page may predate the last write.
-  const [{ statistics }, all] = await Promise.all([statisticsOf([id]), snapshots.get()]);
-  const usedBytes = statistics[0]?.used_bytes ?? undefined;
-  const count = all.filter(({ volume_id }) => volume_id === id).length;
-  if (usedBytes === 0 && count === 0) {
+  const loss = await lossOf([volume]);
+  if (loss === '') {
     deleteLater({ ...volume, isReused: true }, (isClosing) => deleteVolume(id, isClosing));
     return;
   }
-  const { data, unknownData, snapshots: withSnapshots } = p.volumes.deleting;
-  const warning = [
-    usedBytes === undefined ? unknownData : usedBytes > 0 && data(size(usedBytes)),
-    count > 0 && withSnapshots(count),
-  ];
-  confirmAction(w.deleteNamed(displayName(volume)), warning.filter(Boolean).join(' '), async () => {
+  confirmAction(w.deleteNamed(displayName(volume)), loss, async () => {
     await deleteVolume(id);
     if (currentLocation.value.path.at(-1) === id) replace('/volumes');
   });

@@ -61,12 +61,17 @@ interface FormProps {
 
 function ScheduleForm({ volume, schedule }: FormProps) {
   const initial = countsOf(schedule?.keep ?? 'hourly=24,daily=7');
-  const [counts, bind] = useFields(initial);
+  const [counts, bind, , changed] = useFields(initial);
   const used = usedIn(counts);
-  const keep = used.map((period) => `${period}=${Number(counts[period])}`).join(',') || 'none';
+  const submit = async () => {
+    const stored = await scheduleOf(volume.id);
+    const next = stored === null ? counts : { ...countsOf(stored.keep), ...changed };
+    const rules = usedIn(next).map((period) => `${period}=${Number(next[period])}`);
+    await setSchedule(volume.id, rules.join() || 'none');
+  };
   const total = used.reduce((sum, period) => sum + Number(counts[period]), 0);
   return (
-    <FormDialog title={words.title} button={w.save} submit={() => setSchedule(volume.id, keep)}>
+    <FormDialog title={words.title} button={w.save} submit={submit}>
       <p class="muted">{words.hint}</p>
       {periods.map((period) => (
         <Field

@@ -81,7 +81,7 @@ export function Timeline({ volume, since }: TimelineProps) {
   }
   const [undoPoints = [], undoSource] = useLoaded(volume.id, () => undoPointsOf(volume.id));
   for (const { id, created_at: time, expires_at } of undoPoints) {
-    const text = `${words.reverting(inlineName(displayName(volume)), formatDateTime(time))} ${words.revertWhy}`;
+    const text = `${words.reverting(inlineName(displayName(volume)), moment(time))} ${words.revertWhy}`;
     const undo: Action = {
       label: words.undo,
       icon: 'history',

@@ -1,4 +1,5 @@
 /** The list of volumes, with their snapshots and backups below. */
+
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
@@ -34,6 +35,7 @@ import { useLoaded } from '../../live/use-loaded.ts';
 import { usePolling } from '../../live/use-polled.ts';
 import { NewVolume, volumeActions } from './actions.tsx';
 import { Copies } from './copies.tsx';
+import { lossOf } from './delete.tsx';
 import {
   Attachments,
   currentIops,
@@ -69,7 +71,7 @@ export function Volumes() {
         hasFilter
         isDense
         empty={['volume', isStorageOnly() ? p.volumes.none : p.volumes.empty]}
-        bulk={bulkDelete(deleteVolume)}
+        bulk={bulkDelete(deleteVolume, lossOf)}
         actions={volumeActions}
         onShown={(next) => (shown.value = next)}
         columns={columnsOf(rows ?? [], figures)}

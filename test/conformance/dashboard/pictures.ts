@@ -21,6 +21,12 @@ async function takeManualPictures(machines: TestMachines): Promise<void> {
   await fillBuckets(cloud);
   const person = await DashboardUser.before(cloud);
   const { page } = person;
+  // Printed commands would begin with the path of this checkout.
+  await page.route('**/session', async (route) => {
+    const response = await route.fetch();
+    const session = await response.json();
+    await route.fulfill({ response, json: session && { ...session, command: undefined } });
+  });
   const take = async (file: string, path: string, text: string, health = 'Healthy') => {
     await person.show(path);
     await page.getByText(text).first().waitFor();

@@ -32,7 +32,9 @@ export async function logOutEverywhere(person: DashboardUser, cloud: TestCloud):
   );
   await person.button(/^Logged in as/).click();
   await person.button('Log out').click();
-  await person.page.getByText('You are still logged in. Log out again. No controller.').waitFor();
+  await person.page
+    .getByText(/^You are still logged in\. Log out again\. .*“No controller\.”/)
+    .waitFor();
   expect(person.faults.splice(0)).toEqual([expect.stringContaining('503')]);
   const other = await person.page.context().newPage();
   onTestFinished(() => other.close());
@@ -49,7 +51,7 @@ export async function keepLoginDialog(person: DashboardUser): Promise<void> {
   await person.show('access');
   await person.page.context().clearCookies();
   await person.show('buckets');
-  await person.page.getByText('Your session has expired').waitFor();
+  await person.page.getByText('Your session has ended').waitFor();
   for (let presses = 0; presses < 3; presses++) await person.page.keyboard.press('Escape');
   await person.settled();
   expect(await person.page.locator('dialog:modal').count()).toBe(1);

@@ -89,11 +89,12 @@ export const userTasks: readonly Task[] = [
   },
   {
     name: 'detach and attach a volume',
-    effort: effort(3),
+    effort: effort(4),
     only: 'keys',
     run: async (person, as) => {
       await person.click(person.link(as).first());
       await person.click(person.button(`Detach ${as}-1`));
+      await person.click(person.page.getByRole('dialog').locator('[type=submit]'));
       await person.page.getByLabel('Existing volume').getByText(`${as}-1`).waitFor({
         state: 'attached',
       });
@@ -158,7 +159,8 @@ export const userTasks: readonly Task[] = [
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
 
       await person.click(person.button(`Restore ${as}`));
-      await person.row(as).getByText('Active').waitFor();
+      // The task before has shut it down.
+      await person.row(as).getByText('Shutoff').waitFor();
     },
   },
   {
