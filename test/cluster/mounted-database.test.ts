@@ -41,13 +41,14 @@ const disk = () => join(work, 'disk');
 const data = () => join(disk(), 'data');
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('mounted', 'cloud: { partPower: 4 }', ['--only', 'storage']);
+  const options = ['--only', 'storage', '--replicas', '3'];
+  cloud = await TestCloud.start('mounted', 'cloud: { partPower: 4 }', options);
   const first = new LoopbackMember(cloud);
   members = [first, await first.sibling('b'), await first.sibling('c')];
   for (const { folder } of members.slice(1)) {
     fs.mkdirSync(folder.root);
-    const options = ['-q', '-E', 'assume_storage_prezeroed=1'];
-    await runOk('mkfs.ext4', [...options, `${folder.root}.img`, '8G']);
+    const quickly = ['-q', '-E', 'assume_storage_prezeroed=1'];
+    await runOk('mkfs.ext4', [...quickly, `${folder.root}.img`, '8G']);
     await mountDisk(folder.root);
     fs.rmdirSync(folder.path('lost+found'));
   }
