@@ -40,9 +40,10 @@ export async function probeBlobs(
   });
 }
 
-/** One in each data fragment. */
+/** One in each data fragment, or the last byte, which a corrupt replica always refuses. */
 function probedOffsets(id: string, length: number): number[] {
-  const k = codeOfId(id)?.k ?? 1;
+  const k = codeOfId(id)?.k;
+  if (k === undefined) return [Math.max(0, length - 1)];
   const runBytes = Math.min(length, stripeBytes) / k;
   return Array.from({ length: k }, (_, index) => Math.floor((index + 0.5) * runBytes));
 }

@@ -512,3 +512,27 @@ test('the scrub finds damage in the log, and checks the index until it is known 
     expect((await again.readRow(keyOf(i), { body: true }))?.body).toEqual(writeOf(i).body);
   await again.close();
 });
+
+test.each([20_000, 2 ** 20])(
+  'a corrupt blob serves its intact blocks but not its end, with files from %i bytes',
+  async (ownFileBytesMin) => {
+    const world = newWorld();
+    const device = await open(world, {
+      ownFileBytesMin,
+      groupBytesMax: 2 ** 20,
+      logFileBytes: 2 ** 22,
+    });
+    const content = seededRandom(1).bytes(4 * 65_536);
+    await device.putBlob(blobOf(1), [content], {});
+    for (const path of await filesUnder(world.disk, '/device'))
+      if ((await sizeOf(world.disk, path)) > content.length) await flip(world.disk, path, 110_000);
+    const read = (offset: number, length: number) => device.readBlob(blobOf(1), offset, length);
+    await expect(read(0, content.length)).rejects.toMatchObject({ code: 'blob-corrupt' });
+    await world.clock.advance(10);
+    expect((await device.status()).quarantined).toBe(1);
+    expect((await read(0, 65_536)).equals(content.subarray(0, 65_536))).toBe(true);
+    for (const offset of [100_000, content.length - 1])
+      await expect(read(offset, 1)).rejects.toMatchObject({ code: 'blob-corrupt' });
+    await device.close();
+  },
+);

@@ -107,15 +107,17 @@ export class ReplicatorFixture {
       get: (_, method: string) =>
         method === 'contact' || method === 'connections' || method === 'rowOwner'
           ? this.remotes.get(device)?.[method]
-          : async (...given: [{ readonly what?: string }, ...unknown[]]) => {
-              const name = method === 'survey' ? `survey-${given[0].what}` : method;
-              this.calls.set(name, (this.calls.get(name) ?? 0) + 1);
-              if (this.away.has(device) || this.random.unit() < this.loss)
-                throw new Failure('unreachable', 'connection-lost', 'The call was lost');
-              // The device may have been replaced, so it is looked up for each call.
-              const memory = this.memory(device);
-              return Reflect.apply(Reflect.get(memory, method), memory, given);
-            },
+          : method === 'readBlobNow'
+            ? undefined
+            : async (...given: [{ readonly what?: string }, ...unknown[]]) => {
+                const name = method === 'survey' ? `survey-${given[0].what}` : method;
+                this.calls.set(name, (this.calls.get(name) ?? 0) + 1);
+                if (this.away.has(device) || this.random.unit() < this.loss)
+                  throw new Failure('unreachable', 'connection-lost', 'The call was lost');
+                // The device may have been replaced, so it is looked up for each call.
+                const memory = this.memory(device);
+                return Reflect.apply(Reflect.get(memory, method), memory, given);
+              },
     });
   }
 

@@ -289,9 +289,8 @@ export class Blobs implements BlobSink {
     const state = this.options.blobStates.committed(key);
     if (state === undefined) throw blobMissing(key);
     const end = Math.min(offset + length, state.length);
-    // The intact blocks of a corrupt file stay readable. Its last byte tells that it is not whole.
-    if (state.lost && (state.slot === 0 || end === state.length))
-      throw blobCorrupt(key, 'checksum');
+    // The intact blocks of a corrupt blob stay readable. Its last byte tells that it is not whole.
+    if (state.lost && (length === 0 || end === state.length)) throw blobCorrupt(key, 'checksum');
     if (offset >= end) {
       if (await this.hasBytes(key, state)) return nothing;
       throw blobCorrupt(key, 'file');
