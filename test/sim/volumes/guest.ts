@@ -17,6 +17,8 @@ export interface GuestParts {
   /** The mean delay between two requests of one worker. */
   readonly thinkMs: number;
   readonly onAnswer: () => void;
+  /** Called as soon as a long write has been acknowledged as durable. */
+  readonly onLongWrite: () => void;
 }
 
 const workers = 3;
@@ -155,7 +157,7 @@ export class Guest {
     unlock();
   }
 
-  /** Long writes in order, each durable by itself, as from a client with write-through. */
+  /** Long writes in order, each with a flush, as from a client with write-through. */
   private async stream(): Promise<void> {
     const { random, volume } = this.parts;
     const count = 24 + random.below(9);
@@ -164,8 +166,10 @@ export class Guest {
       const fits = this.isHere && first + count <= volume.sectors;
       const unlock = fits ? volume.lock({ first, count }) : undefined;
       if (unlock === undefined) return;
-      await this.write({ first, count }, commandFlag.fua);
+      await this.write({ first, count }, 0);
       unlock();
+      await this.flush();
+      this.parts.onLongWrite();
     }
   }
 

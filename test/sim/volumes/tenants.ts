@@ -107,6 +107,8 @@ export class Tenants {
     timer.cancel();
   }
 
+  onLongWrite: (gateway: Gateway) => void = () => {};
+
   /** A power loss also ends the machine's guests. */
   losePower(gateway: Gateway): void {
     this.switchOff(gateway);
@@ -160,7 +162,8 @@ export class Tenants {
       this.operations += 1;
     };
     const shared = { random: seeds(), time, moments, report, thinkMs, onAnswer };
-    await new Guest({ ...shared, volume, gateway }).start();
+    const onLongWrite = () => this.onLongWrite(gateway);
+    await new Guest({ ...shared, volume, gateway, onLongWrite }).start();
   }
 
   /** Stops all guests, by force after a minute. */

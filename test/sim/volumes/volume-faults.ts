@@ -37,6 +37,8 @@ const sendsPerWrite = 3;
 const lateEvery = 6;
 const lateWritesMax = 4;
 const lateMsMax = 20_000;
+/** Random faults seldom come between an early acknowledgement and the end of its upload. */
+const powerAfterLongWriteEvery = 8;
 
 export class VolumeFaults {
   count = 0;
@@ -78,6 +80,12 @@ export class VolumeFaults {
     this.kinds = wanted(all);
     this.accidents = wanted(accidents);
     this.doubts = new UnknownOutcomes(parts);
+    parts.tenants.onLongWrite = (gateway) => {
+      if (!this.isRaging || parts.without.includes('power')) return;
+      if (parts.random.below(powerAfterLongWriteEvery) > 0) return;
+      this.count += 1;
+      this.ending.push(this.power(parts.random.unit() * this.tempo.troubleMs, gateway));
+    };
     parts.tenants.onAttempt = (gateway, volumeId) => {
       if (!this.isRaging) return;
       this.meet(gateway, volumeId);
@@ -179,8 +187,7 @@ export class VolumeFaults {
   }
 
   /** The machine's guests end too. */
-  private async power(forMs: number): Promise<void> {
-    const gateway = this.some(this.parts.gateways);
+  private async power(forMs: number, gateway = this.some(this.parts.gateways)): Promise<void> {
     this.parts.note(`power off ${gateway.name}`);
     this.parts.tenants.losePower(gateway);
     gateway.powerOff();
