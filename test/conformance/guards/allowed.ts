@@ -21,6 +21,12 @@ export const allowed: readonly Allowance[] = [
     why: "every user may see the regions' names, public addresses and storage policies",
   },
   {
+    what: /^GET \/control\/v1\/object-tasks$/,
+    who: ['reader', 'other member'],
+    says: /^200 {"tasks":\[\]}/,
+    why: "it lists only the caller's own tasks",
+  },
+  {
     what: /^GET \/v3\/(domains|projects)\/:(domain|project)_id(\/tags)?$/,
     who: ['reader', 'other member'],
     why: "one's own project, and the domain that it is in",
