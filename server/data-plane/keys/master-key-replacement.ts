@@ -3,7 +3,7 @@
  *
  * 1. The command gets a proposal, which is the new key with all former ones, and exports it.
  * 2. Every member proves that it can open the key.
- * 3. The key's file is added. This is the commit point, and the only step that stores any state.
+ * 3. The key's file is added. This is the commit point.
  * 4. A job waits until every member has the key, and then reseals until a pass finds nothing. It
  *    runs after each start, and so also reseals what a restore has brought back.
  */
@@ -31,7 +31,12 @@ import { findStaleRows } from './sealed-rows.ts';
 
 export type ReplacementParts = DataPlaneParts & Storage & { readonly verifier: Verifier };
 
-const NewestKey = Type.Object({ id: Type.String(), generation: Type.Integer() });
+const NewestKey = Type.Object({
+  id: Type.String(),
+  generation: Type.Integer(),
+  /** Every member has had the key, so one that is down now delays nothing. */
+  isEverywhere: Type.Optional(Type.Boolean()),
+});
 const rowsPerStep = 100;
 
 export class MasterKeyReplacement {
@@ -78,7 +83,7 @@ export class MasterKeyReplacement {
     const { masterKeys } = this.parts;
     const line = masterKeys.line();
     const [id, generation] = [idOf(line), ancestryOf(line).length];
-    const pending = generation === 1 ? undefined : await this.findPending(id);
+    const pending = generation === 1 ? undefined : await this.findPending(line);
     return { id, generation, vault: await this.presentVault(), pending };
   }
 
@@ -95,16 +100,12 @@ export class MasterKeyReplacement {
   async step(): Promise<StepOutcome> {
     if (this.isFinished) return 'idle';
     const line = this.parts.masterKeys.line();
-    const [id, generation] = [idOf(line), ancestryOf(line).length];
     const pass = this.pass;
     // A pass that fails starts again.
     this.pass = undefined;
     if (pass === undefined) {
-      await this.newest.update('newest', (present) =>
-        (present?.generation ?? 0) < generation ? { id, generation } : undefined,
-      );
-      if ((await this.findLack(id)) !== undefined) return 'idle';
-      [this.pass, this.isPassClean, this.passId] = [this.staleRows(), true, id];
+      if ((await this.findLack(line)) !== undefined) return 'idle';
+      [this.pass, this.isPassClean, this.passId] = [this.staleRows(), true, idOf(line)];
       return 'busy';
     }
     for (let rows = 0; rows < rowsPerStep; rows++) {
@@ -173,14 +174,21 @@ export class MasterKeyReplacement {
     return parseWrappedKey(readKeyFile(folder, file)).vault;
   }
 
-  private async findPending(id: string): Promise<string | undefined> {
-    const lack = await this.findLack(id);
+  private async findPending(line: KeyLine): Promise<string | undefined> {
+    const lack = await this.findLack(line);
     if (lack !== undefined) return lack;
     const { done } = await this.staleRows().next();
     return done === true ? undefined : 'stored keys are being sealed under the new key';
   }
 
-  private async findLack(id: string): Promise<string | undefined> {
+  /** Also records the key in the storage, before any row is resealed. */
+  private async findLack(line: KeyLine): Promise<string | undefined> {
+    const [id, generation] = [idOf(line), ancestryOf(line).length];
+    await this.newest.update('newest', (present) =>
+      (present?.generation ?? 0) < generation ? { id, generation } : undefined,
+    );
+    const newest = await this.newest.find('newest');
+    if (newest?.id === id && newest.isEverywhere === true) return undefined;
     if (this.members === undefined && this.parts.membership.isMember) return 'this member starts';
     for (const { name, holder } of this.holders().list()) {
       const lack = await holder.findLack(id).catch((error: unknown) => {
@@ -189,6 +197,9 @@ export class MasterKeyReplacement {
       });
       if (lack !== undefined) return `${name} ${lack}`;
     }
+    await this.newest.update('newest', (present) =>
+      present?.id === id ? { ...present, isEverywhere: true } : undefined,
+    );
     return undefined;
   }
 
