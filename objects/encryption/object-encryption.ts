@@ -177,6 +177,13 @@ export const dataKeyOf = (system: Fields): string =>
 /** They are random, so they tell one encrypted write from another. */
 export const ivsOf = (system: Fields): string => [system[ivField], system[partIvsField]].join();
 
+/** `after` with the wrapped key of `before`, if its own names a newer version of the data key. */
+export function withFormerWrapping(before: Fields, after: Fields): Fields {
+  const [former = '', later = ''] = [before[wrappedKeyField], after[wrappedKeyField]];
+  const isNewer = Number.parseInt(later, 10) > Number.parseInt(former, 10);
+  return isNewer ? { ...after, [wrappedKeyField]: former } : after;
+}
+
 /** Verifies a customer's key without storing it. */
 function proofOf(key: Buffer, iv: string): string {
   return createHmac('sha256', key).update(`pileus customer key ${iv}`).digest('base64');

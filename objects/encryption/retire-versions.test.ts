@@ -6,9 +6,11 @@ import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { lockModeField, lockUntilField } from '../versions/version-lock.ts';
 import { newestCacheMs } from './key-store.ts';
 import { retireVersions } from './retire-versions.ts';
 
+const compliance = { [lockModeField]: 'COMPLIANCE', [lockUntilField]: String(2 ** 52) };
 const account = 'AUTH_e';
 const how = { kind: 'aws:kms', keyName: 'k', metadata: true } as const;
 
@@ -29,7 +31,8 @@ async function filled() {
     for (const text of name === 'kept' ? ['first', 'second'] : ['only']) {
       const request = { container, name: 'o', body: Buffer.from(text), metadata: { text } };
       const encryption = await service.encryption.forWrite(how);
-      const { info } = await service.objects.put({ ...request, encryption });
+      const lock = name === 'kept' ? { system: compliance } : {};
+      const { info } = await service.objects.put({ ...request, ...lock, encryption });
       refs.push({ container, name: 'o', text, info });
     }
   }

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Failure } from '#common';
 import { borrowedField } from '../blobs/blob-shares.ts';
+import { withFormerWrapping } from '../encryption/object-encryption.ts';
 import { objectFailure } from '../failures.ts';
 import { originField } from '../import/origin.ts';
 import { manifestField } from '../large-objects.ts';
@@ -88,7 +89,9 @@ function breaksLock(
     return isBinding && !isDeepStrictEqual(contentOf(before), contentOf(after));
   // A version loses its expiry time when it becomes noncurrent.
   if (after.deleteAtS !== undefined && after.deleteAtS !== before.deleteAtS) return true;
-  return !isDeepStrictEqual(immutablePartOf(before), immutablePartOf(after));
+  // The retirement of a data key's version rewraps the object's key.
+  const system = withFormerWrapping(before.system, after.system);
+  return !isDeepStrictEqual(immutablePartOf(before), immutablePartOf({ ...after, system }));
 }
 
 function weakensRetention({ system: before }: ObjectInfo, { system: after }: ObjectInfo): boolean {
