@@ -119,8 +119,10 @@ async function fill(cloud: TestCloud, member: LoopbackMember, backups: string) {
   await member.pileus('volume', 'backup', 'disk', '--to', backups, '--passphrase-file', passphrase);
   return async (reader: LoopbackMember) => {
     const app = amazonS3(reader.url('s3'), { access_key, secret_key });
+    expect(md5(await readObject(app, { Bucket, Key }))).toBe(md5(body));
+    const admin = amazonS3(reader.url('s3'), cloud.info.s3);
     for (const { VersionId } of versions)
-      expect(md5(await readObject(app, { Bucket, Key, VersionId }))).toBe(md5(body));
+      expect(md5(await readObject(admin, { Bucket, Key, VersionId }))).toBe(md5(body));
     const copy = `copy-${restores++}`;
     await reader.pileus('volume', 'restore', 'disk', copy, '--from', backups);
     for (const volume of ['disk', copy]) {
