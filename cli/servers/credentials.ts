@@ -15,7 +15,7 @@ export interface Credentials {
 
 export async function adminCredentials(folder: DataFolder): Promise<Credentials> {
   const { endpoints, admin, ca } = await call(folder, 'info');
-  return await credentialsIn({
+  const credentials = await credentialsIn({
     OS_AUTH_URL: endpoints.identity,
     OS_USERNAME: admin.username,
     OS_PASSWORD: admin.password,
@@ -24,6 +24,10 @@ export async function adminCredentials(folder: DataFolder): Promise<Credentials>
     OS_PROJECT_DOMAIN_NAME: admin.domain,
     OS_CACERT: ca,
   });
+  const { token } = await call(folder, 'user-admin-token');
+  if (token === undefined) return credentials;
+  const identity = { methods: ['token'], token: { id: token } };
+  return { ...credentials, auth: { ...credentials.auth, identity } };
 }
 
 export async function credentialsIn(env: NodeJS.ProcessEnv): Promise<Credentials> {

@@ -191,6 +191,11 @@ class DashboardRoutes {
       return this.hand(request, response, undefined);
     }
     if (path === '/session') return this.session(request, response);
+    if (/^\/second-factor\/(offer|enrol|remove)$/.test(path)) {
+      requireOwnHeader(request);
+      request.url = `/identity/v3/auth${path}`;
+      return this.hand(request, response, undefined);
+    }
     if (path === '/downloads') return this.offer(request, response);
     if (path.startsWith('/downloads/')) return this.download(request, response, path);
     if (isBelow(path, '/sign-on')) return this.signOn(request, response, path);

@@ -10,8 +10,8 @@ export const LogIn = closedObject({
   username: Type.String({ minLength: 1, maxLength: 255 }),
   password: Type.String({ maxLength: 4_096 }),
   domain: Type.Optional(Type.String({ maxLength: 64 })),
-  /** A TOTP passcode, if the user has a second factor. */
-  passcode: Type.Optional(Type.String({ maxLength: 16 })),
+  /** A TOTP passcode or a recovery code, if the user has a second factor. */
+  passcode: Type.Optional(Type.String({ maxLength: 64 })),
   /** The preferred project; ignored if the user has no role in it. */
   project_id: Type.Optional(Type.String({ maxLength: 64 })),
 });
@@ -59,7 +59,14 @@ export class Accounts {
       password: { user: { ...user, password: input.password } },
       ...(passcode === undefined ? {} : { totp: { user: { ...user, passcode } } }),
     };
-    return this.settle(await this.post({ identity }, from), input.project_id, from);
+    const reply = await this.post({ identity }, from);
+    if (reply.status === 403)
+      throw new Failure(
+        'denied',
+        'enrolment-wanted',
+        'Administrators need a second factor. Enrol one to log in',
+      );
+    return this.settle(reply, input.project_id, from);
   }
 
   async signOn({ signOn, bearer }: SignOnResult, from: string): Promise<string> {

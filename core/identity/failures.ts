@@ -10,6 +10,23 @@ export const identityFailures = {
     status: 401,
     say: (facts) => `The password is expired and needs to be changed for user: ${facts.user}.`,
   },
+  'second-factor-missing': {
+    kind: 'denied',
+    status: 403,
+    say: (facts) =>
+      `User ${facts.user} is an administrator, and needs a second factor. Log in to the dashboard to enrol one, or ask the operator to run \`pileus user totp enrol\`.`,
+  },
+  'second-factor-exists': {
+    kind: 'conflict',
+    status: 409,
+    say: (facts) =>
+      `User ${facts.user} already has a second factor, or rules that demand one. Remove it first, in the dashboard or with \`pileus user totp reset\`.`,
+  },
+  'passcode-wrong': {
+    kind: 'invalid',
+    status: 400,
+    say: () => "The passcode does not match the secret. Check the device's clock, and try again.",
+  },
   'method-unsupported': {
     kind: 'denied',
     status: 401,

@@ -3,6 +3,7 @@ import type { CredentialRecord } from '#common/credentials';
 import type { MountableService, PolicyRules } from '#core/api';
 import { type Account, Accounts, type NewAccount } from './accounts.ts';
 import { Authenticator, type IssuedToken } from './authenticate/authenticator.ts';
+import type { SecondFactors } from './authenticate/second-factor.ts';
 import {
   authorizationSnapshotOf,
   isAuthorized,
@@ -59,6 +60,9 @@ export interface Identity {
   readonly service: MountableService;
   readonly source: IdentitySource;
   readonly operator: OperatorIdentity;
+  readonly secondFactors: SecondFactors;
+  /** For whoever holds the data folder, and so could reset the factor. Undefined without one. */
+  tokenPastSecondFactor(userId: string): Promise<string | undefined>;
   readonly credentials: HeldCredentials;
   /** The record of a credential that the token's user creates now. */
   newRecord(token: string): Promise<CredentialRecord>;
@@ -148,6 +152,13 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       options.policy ?? {},
     ),
     operator,
+    secondFactors: authenticator.factors,
+    tokenPastSecondFactor: async (userId) => {
+      const { factors } = authenticator;
+      if (!(await factors.isEnrolled(userId)) && !(await factors.isRequiredOf(userId))) return;
+      const login = { userId, methods: ['password', 'totp'] };
+      return (await authenticator.issueFor(login, { kind: 'unscoped' })).token;
+    },
     credentials: new HeldCredentials(core, contexts),
     newRecord: async (token) => {
       const info = await tokens.validate(token);

@@ -12,6 +12,7 @@ import { identityFailures } from './failures.ts';
 import type { FederatedLogIns } from './federation/federated-log-in.ts';
 import { identityRules } from './policies.ts';
 import { groupRoutes } from './resources/actors/groups.ts';
+import { secondFactorRoutes } from './resources/actors/second-factor-routes.ts';
 import { userRoutes } from './resources/actors/users.ts';
 import { endpointFilterRoutes } from './resources/catalog/endpoint-filters.ts';
 import { endpointRoutes } from './resources/catalog/endpoints.ts';
@@ -62,6 +63,7 @@ export function identityRoutes(parts: IdentityParts): Route<IdentityCaller>[] {
     ...domainRoutes(core),
     ...projectRoutes(core),
     ...userRoutes(core, authenticator, directories),
+    ...secondFactorRoutes(core, authenticator),
     ...groupRoutes(core, directories),
     ...roleRoutes(core),
     ...grantRoutes(core),

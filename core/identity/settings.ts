@@ -124,6 +124,12 @@ export const identitySettings = declareSettings({
     max: 36_500,
     about: 'Days without a login after which a user is disabled; 0 for never.',
   },
+  administratorsNeedSecondFactor: {
+    type: 'switch',
+    default: false,
+    about:
+      'Users with the role admin must log in with a second factor, and enrol one at their next login.',
+  },
   totpWindowsBefore: {
     type: 'integer',
     default: 1,

@@ -3,7 +3,9 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { isLocked, Problem, sessionKey } from '../api/http.ts';
+import { offerFactor } from '../api/second-factor.ts';
 import { currentSession, logIn, type SignOn, signOns } from '../api/session.ts';
+import { type Enrolment, FactorEnrolment } from '../components/factor-enrolment.tsx';
 import { Field, FieldError, useFields } from '../components/fields.tsx';
 import { Form } from '../components/form.tsx';
 import { report } from '../components/toasts.tsx';
@@ -18,15 +20,32 @@ export function LogIn() {
     passcode: '',
   });
   const needsPasscode = useSignal(false);
+  const enrolment = useSignal<Enrolment>();
   const submit = async () => {
     try {
       await logIn(needsPasscode.value ? { ...credentials, passcode } : credentials);
     } catch (error) {
       const code = error instanceof Problem ? error.code : '';
       if (code === 'passcode-wanted') needsPasscode.value = true;
-      else throw code === 'log-in-refused' ? new FieldError('password', w.log.wrong) : error;
+      else if (code === 'enrolment-wanted') {
+        const { username: name, password } = credentials;
+        const owner = { name, password, domain: { name: 'Default' } };
+        enrolment.value = { owner, offer: await offerFactor(owner) };
+      } else if (code !== 'log-in-refused') throw error;
+      else throw new FieldError('password', needsPasscode.value ? w.factor.wrong : w.log.wrong);
     }
   };
+  const enrolled = () => {
+    enrolment.value = undefined;
+    needsPasscode.value = true;
+  };
+  if (enrolment.value !== undefined)
+    return (
+      <div class="stack">
+        <p>{w.factor.required}</p>
+        <FactorEnrolment {...enrolment.value} onDone={enrolled} />
+      </div>
+    );
   return (
     <div class="stack">
       <Form button={w.log.in} submit={submit}>

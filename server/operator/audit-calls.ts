@@ -13,6 +13,8 @@ const reads: ReadonlySet<string> = new Set<CallName>([
   ...(['region-wait', 'region-verify', 'region-under-replicated', 'user-account'] as const),
   ...(['event-end', 'stack-plan', 'stack-files', 'stack-replay', 'stack-explain'] as const),
   ...(['volume-snapshots', 'volume-attachments', 'bucket-find', 'bucket-traffic'] as const),
+  // What the command then does with the token is recorded.
+  'user-admin-token',
   ...(['bucket-restore-plan', 'target-compare'] as const),
   ...(['cloud-check-settings', 'members-check-settings'] as const),
 ]);
@@ -34,6 +36,8 @@ const described: Partial<Record<CallName, string>> = {
   'settings-export': 'export settings of buckets and IAM',
   'user-role': 'set role of user',
   'user-password': 'set password of user',
+  'user-totp-enrol': 'enrol second factor of user',
+  'user-totp-reset': 'reset second factor of user',
   'user-key-suspend': 'suspend access key',
   'user-key-resume': 'resume access key',
   'credential-hand-over': 'hand over credentials',

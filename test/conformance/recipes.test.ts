@@ -41,6 +41,7 @@ const pages: Readonly<Record<string, Page>> = {
   'tutorial/undo-mistakes': { prints: ['Buy milk', /Important\n$/] },
   'tutorial/three-machines': { prints: ['Buy milk', /^m3 /m] },
   'recipes/bucket-key': { after: asPrinted, prints: ['shop-app (read-only)', /^copied$/m] },
+  'recipes/second-factor': { prints: ['otpauth://totp/Pileus:ada', 'ada has no second factor'] },
   'recipes/leaked-key': {
     before: `./pileus user enable shop-app
       ./pileus user key create shop-app --json > key.json; KEY=$(jq -r .access_key key.json)

@@ -24,6 +24,7 @@ import { renderClients } from './client-configurations.ts';
 import { confirmRegions, withEnding } from './ending.ts';
 import { keyCommand, renderKeys } from './key.ts';
 import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';
+import { totpCommand } from './totp.ts';
 
 interface CreateOptions extends OutputOptions {
   readonly project?: string;
@@ -88,7 +89,7 @@ export function userCommand(): Command {
     "end a user's keys, links and exports, and delete it; the project's data stays",
   );
   return groupCommand('user', summaries.user, [
-    ...[createCommand(), listCommand(), show, keyCommand(), passwordCommand(), role],
+    ...[createCommand(), listCommand(), show, keyCommand(), passwordCommand(), totpCommand(), role],
     ...[withEnding(disable, 'disable'), enable, withEnding(remove, 'delete'), rotateCommand()],
   ]).addHelpText('after', examples);
 }
@@ -187,7 +188,13 @@ function rolesOf({ projects, iam }: UserSummary): string {
 }
 
 const renderUser = (user: UserSummary): string =>
-  renderFields({ name: user.name, id: user.id, state: stateOf(user), roles: rolesOf(user) });
+  renderFields({
+    name: user.name,
+    id: user.id,
+    state: stateOf(user),
+    roles: rolesOf(user),
+    ...(user.has_second_factor && { login: 'password and second factor' }),
+  });
 
 interface Position {
   readonly isIam: boolean;
@@ -226,6 +233,10 @@ function passwordCommand(): Command {
       const password = await readPassword(process.stdin, process.stderr, { twice: true });
       await call(folderOf(options), 'user-password', { name, password });
       print(`${name} has a new password; existing tokens are revoked`);
+      if ((await call(folderOf(options), 'user-show', { name })).has_second_factor === true)
+        print(
+          'The login still needs the second factor. If that is lost, see `pileus user totp reset`',
+        );
     });
 }
 

@@ -217,7 +217,15 @@ export interface KeyState {
   readonly is_suspended: boolean;
 }
 
+export interface EnrolledFactor {
+  readonly secret: string;
+  readonly uri: string;
+  readonly recovery_codes: readonly string[];
+}
+
 export interface UserSummary {
+  /** Only from `user-show`. */
+  readonly has_second_factor?: boolean;
   readonly id: string;
   readonly name: string;
   readonly enabled: boolean;

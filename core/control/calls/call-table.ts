@@ -278,6 +278,10 @@ export const callTable = {
   'user-replace-token-keys': takes({}).returns<void>(),
   'user-rotate-admin': takes({ password, areExposed: flag }).returns<void>(),
   'user-password': takes({ name, password }).returns<void>(),
+  'user-totp-enrol': takes({ name }).returns<answers.EnrolledFactor>(),
+  'user-totp-reset': takes({ name }).returns<void>(),
+  // For the commands, if the generated administrator cannot log in with the password alone.
+  'user-admin-token': takes({}).returns<{ readonly token?: string | undefined }>(),
   'image-list': takes({}).returns<answers.ImageSummary[]>(),
   'image-create': takes({
     name,

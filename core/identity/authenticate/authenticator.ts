@@ -25,6 +25,7 @@ import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
 import { isActingForUser } from '../tokens/delegation-tokens.ts';
 import type { TokenInfo } from '../tokens/signed-tokens.ts';
 import type { Tokens } from '../tokens/tokens.ts';
+import { PasscodeGuesses } from './passcode-guesses.ts';
 import { PasswordAuthenticator, type ProvenUser } from './passwords.ts';
 import { decryptReceipt, encryptReceipt, type Receipt } from './receipts.ts';
 import {
@@ -34,7 +35,8 @@ import {
   findUserBy,
   type Reference,
 } from './references.ts';
-import { decodeBase32, passcodesNow } from './totp.ts';
+import { SecondFactors } from './second-factor.ts';
+import { isPasscodeOf } from './totp.ts';
 
 export type { DomainReference, Reference } from './references.ts';
 
@@ -92,7 +94,11 @@ export const authMethods = [
   'oauth1',
 ] as const;
 
+const ownMethods = ['password', 'totp', 'application_credential'];
+
 export class Authenticator {
+  readonly factors: SecondFactors;
+  private readonly guesses: PasscodeGuesses;
   private readonly core: IdentityCore;
   private readonly tokens: Tokens;
   private readonly passwords: PasswordAuthenticator;
@@ -101,6 +107,8 @@ export class Authenticator {
   constructor(core: IdentityCore, tokens: Tokens, directories: Directories) {
     this.core = core;
     this.tokens = tokens;
+    this.factors = new SecondFactors(core);
+    this.guesses = new PasscodeGuesses(core.clock);
     this.uses = new LoginUses(core);
     this.passwords = new PasswordAuthenticator(core, directories);
   }
@@ -117,12 +125,17 @@ export class Authenticator {
     requested: RequestedScope,
     receiptText?: string,
   ): Promise<IssuedToken | PartialLogIn> {
+    const receipt = receiptText === undefined ? undefined : decryptReceipt(this.core, receiptText);
     const proven: AuthResult[] = [];
-    for (const proof of proofs) proven.push(await this.prove(proof, requested));
+    // The passcode comes last, so that a mistyped password does not use up a recovery code.
+    const isPasscode = ({ method }: AuthCredential) => Number(method === 'totp');
+    for (const proof of proofs.toSorted((a, b) => isPasscode(a) - isPasscode(b))) {
+      const knowsPasswordOf = [...proven, receipt].find((one) => one?.methods.includes('password'));
+      proven.push(await this.prove(proof, requested, knowsPasswordOf?.userId));
+    }
     const [first] = proven;
     if (first === undefined || proven.some((other) => other.userId !== first.userId))
       throw refused();
-    const receipt = receiptText === undefined ? undefined : decryptReceipt(this.core, receiptText);
     if (receiptText !== undefined && receipt?.userId !== first.userId)
       throw identityFailure('receipt-missing');
     const methods = [
@@ -130,7 +143,7 @@ export class Authenticator {
     ];
     const user = await users.find(this.core.db, first.userId);
     if (user === undefined) throw refused();
-    const required = missingFactors(user, methods);
+    const required = await this.factorsStillNeeded(user, methods);
     const current = await cutoffOf(this.core.facts, user.id);
     const cutoffUs = Math.min(...[...proven, receipt].map((one) => one?.cutoffUs ?? current));
     const login = { userId: user.id, methods, cutoffUs };
@@ -151,6 +164,28 @@ export class Authenticator {
     if (issued === undefined) throw refused();
     this.uses.note(issued.info);
     return issued;
+  }
+
+  /** The user's own rules, and then those of the settings. */
+  private async factorsStillNeeded(user: UserRow, methods: readonly string[]) {
+    const isOwnLogIn = methods.some((method) => ownMethods.includes(method));
+    // The provider of a single sign-on has its own rules.
+    if (!isOwnLogIn) return [];
+    const own = missingFactors(user, methods);
+    const isHalf = methods.includes('password') !== methods.includes('totp');
+    if (own.length > 0 || !isHalf || !(await this.factors.isRequiredOf(user.id))) return own;
+    if (await this.factors.isEnrolled(user.id)) return [['password', 'totp']];
+    throw identityFailure('second-factor-missing', { user: user.name });
+  }
+
+  /** For a change of the own second factor. Returns the user's ID. */
+  async proveOwner(
+    { password, ...reference }: Reference & { readonly password: string },
+    passcode?: string,
+  ): Promise<string> {
+    const { user } = await this.passwords.proveLogIn(reference, password);
+    if (passcode !== undefined) await this.proveTotp({ id: user.id }, passcode, user.id);
+    return user.id;
   }
 
   /** Verifies the password for a password change, even if it has expired. */
@@ -255,14 +290,18 @@ export class Authenticator {
     return projectId === null ? { kind: 'unscoped' } : { kind: 'project', projectId };
   }
 
-  private async prove(proof: AuthCredential, requested: RequestedScope): Promise<AuthResult> {
+  private async prove(
+    proof: AuthCredential,
+    requested: RequestedScope,
+    knowsPasswordOf: string | undefined,
+  ): Promise<AuthResult> {
     switch (proof.method) {
       case 'password': {
         const { user, cutoffUs } = await this.passwords.proveLogIn(proof.user, proof.password);
         return { userId: user.id, methods: ['password'], cutoffUs };
       }
       case 'totp':
-        return this.proveTotp(proof.user, proof.passcode);
+        return this.proveTotp(proof.user, proof.passcode, knowsPasswordOf);
       case 'token':
         return this.proveToken(proof.token, requested);
       case 'application_credential':
@@ -270,22 +309,29 @@ export class Authenticator {
     }
   }
 
-  private async proveTotp(reference: Reference, passcode: string): Promise<AuthResult> {
-    const { db, clock, settings } = this.core;
+  private async proveTotp(
+    reference: Reference,
+    passcode: string,
+    knowsPasswordOf: string | undefined,
+  ): Promise<AuthResult> {
+    const { core } = this;
+    const { db } = core;
     const user = await findUserBy(db, reference);
     // Six digits are easy to guess, so failures count towards lockout like wrong passwords.
     if (user === undefined || user.enabled === 0 || this.passwords.isLocked(user)) throw refused();
     const rows = await findRows(db, 'identity_credential', { user_id: user.id, type: 'totp' });
-    const right = rows.some((row) => {
-      const secret = decodeBase32(secretOf(this.core, row));
-      if (secret === undefined) return false;
-      const valid = passcodesNow(secret, clock.nowUs(), settings.totpWindowsBefore);
-      return valid.some((code) => sameSecret(passcode, code));
-    });
+    // Counted apart, so that a stranger without the password cannot make the user wait.
+    const knowsPassword = knowsPasswordOf === user.id;
+    const guesser = `${rows[0]?.id} ${knowsPassword}`;
+    const right =
+      (this.guesses.admit(guesser) &&
+        rows.some((row) => isPasscodeOf(core, secretOf(core, row), passcode))) ||
+      (knowsPassword && (await this.factors.spendRecoveryCode(user.id, passcode)));
     if (!right) {
       await this.passwords.countFailure(user);
       throw refused();
     }
+    this.guesses.forget(guesser);
     return { userId: user.id, methods: ['totp'] };
   }
 

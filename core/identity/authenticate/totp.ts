@@ -1,5 +1,7 @@
 /** TOTP passcodes (RFC 6238: HMAC-SHA-1, six digits, 30 s) for credentials of type `totp`. */
-import { createHmac } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { Random } from '#common';
+import type { IdentityCore } from '../core.ts';
 
 const periodS = 30;
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
@@ -35,4 +37,20 @@ export function passcodeAt(secret: Buffer, window: number): string {
 export function passcodesNow(secret: Buffer, nowUs: number, before: number): string[] {
   const window = Math.floor(nowUs / 1e6 / periodS);
   return Array.from({ length: before + 1 }, (_, back) => passcodeAt(secret, window - back));
+}
+
+export const randomBase32 = (random: Random, length: number): string =>
+  Array.from({ length }, () => alphabet.charAt(random.below(alphabet.length))).join('');
+
+/** Apps show the digits in groups, so spaces are ignored. */
+export function isPasscodeOf(
+  { clock, settings }: Pick<IdentityCore, 'clock' | 'settings'>,
+  base32: string,
+  passcode: string,
+): boolean {
+  const secret = decodeBase32(base32);
+  const given = Buffer.from(passcode.replace(/\s/g, ''));
+  if (secret === undefined || given.length !== 6) return false;
+  const valid = passcodesNow(secret, clock.nowUs(), settings.totpWindowsBefore);
+  return valid.some((code) => timingSafeEqual(given, Buffer.from(code)));
 }

@@ -8,7 +8,7 @@ export const words: Words = {
     name: 'Ein beliebiger Name, an dem Sie es erkennen.',
     user: 'Der Name, den Ihr Betreiber Ihnen gegeben hat.',
     password: 'Das des ersten Administrators steht in der Datei openrc im Datenordner.',
-    passcode: 'Die Ziffern aus Ihrer Authenticator-App.',
+    passcode: 'Die Ziffern aus Ihrer Authenticator-App oder ein Wiederherstellungscode.',
     language: 'Gilt für diesen Browser.',
   },
   moreActions: 'Aktionen',
@@ -43,6 +43,28 @@ export const words: Words = {
     'Diese Ressourcen sind für begrenzte Zeit wiederherstellbar. So lange behalten sie Kontingent, angehängte Datenträger und Adressen.',
   putBack: 'Wiederherstellen',
   deleteForGood: (name) => `${name} endgültig löschen`,
+  factor: {
+    title: 'Zweiter Faktor',
+    isOn: 'Eingeschaltet. Jede Anmeldung braucht ein Einmalpasswort aus Ihrer Authenticator-App.',
+    isOff: 'Ausgeschaltet. Zur Anmeldung genügt das Passwort.',
+    required:
+      'Administratoren brauchen einen zweiten Faktor. Richten Sie ihn ein, um fortzufahren.',
+    setUp: 'Einrichten',
+    turnOn: 'Einschalten',
+    turnOff: 'Ausschalten',
+    password: 'Ihr Passwort',
+    passwordHint: 'Bestätigt, dass dieses Konto Ihnen gehört.',
+    scan: 'Scannen Sie den QR-Code mit einer Authenticator-App, oder geben Sie das Geheimnis darunter ein.',
+    qrCode: 'QR-Code für die Authenticator-App',
+    firstPasscode: 'Die Ziffern, die die App jetzt zeigt.',
+    keepCodes:
+      'Bewahren Sie diese Wiederherstellungscodes auf. Jeder ersetzt einmal ein Einmalpasswort, und sie werden nicht wieder angezeigt.',
+    saved: 'Gespeichert, neu anmelden',
+    wrong:
+      'Das Passwort oder das Einmalpasswort ist falsch. Prüfen Sie beide, und versuchen Sie es erneut.',
+    wrongPasscode:
+      'Die Ziffern stimmen nicht. Prüfen Sie die Uhr Ihres Geräts, und versuchen Sie es erneut.',
+  },
   log: {
     title: 'Anmelden',
     user: 'Benutzername',

@@ -10,6 +10,7 @@ import { Card, DetailList, Page } from '../../components/layout.tsx';
 import { finishAll } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { SecondFactor } from './second-factor.tsx';
 
 /** The API accepts any password unless `identity.passwordRegex` is set. */
 const passwordMin = 8;
@@ -84,6 +85,7 @@ export function Account() {
             />
           </Form>
         </Card>
+        {user && <SecondFactor userId={user.id} />}
       </div>
     </Page>
   );

@@ -53,6 +53,7 @@ export function withIamUsers(parts: BucketCallParts, keystone: KeystoneCalls): H
       return summaryOf(user, user.project);
     }),
     'user-role': either(keystone['user-role'], refuse),
+    'user-totp-enrol': either(keystone['user-totp-enrol'], refuse),
     'user-password': either(keystone['user-password'], refuse),
     'user-key-list': either(keystone['user-key-list'], async (user) =>
       (await iamUsers.listKeys(user)).map((key) => ({ ...key, project: user.project.name })),

@@ -8,7 +8,7 @@ export function userCalls(
   access: Pick<AdminAccess, 'setPassword' | 'rotate'>,
   admin: { readonly username: string; readonly project: string },
 ): KeystoneCalls {
-  const { operator } = identity;
+  const { operator, secondFactors } = identity;
   /** `openrc`, the dashboard's first login and the commands on volumes depend on this user. */
   const unlessAdmin = async (name: string) => {
     const user = await operator.showUser(name);
@@ -20,6 +20,16 @@ export function userCalls(
     'user-password': async ({ name, password }) => {
       await access.setPassword(name, password);
     },
+    'user-totp-enrol': async ({ name }) => {
+      const { id } = await operator.get('user', name);
+      const offer = await secondFactors.offer(id);
+      return { ...offer, recovery_codes: await secondFactors.enrol(id, offer.secret) };
+    },
+    'user-totp-reset': async ({ name }) =>
+      secondFactors.remove((await operator.get('user', name)).id),
+    'user-admin-token': async () => ({
+      token: await identity.tokenPastSecondFactor((await operator.get('user', admin.username)).id),
+    }),
     'user-replace-token-keys': () => identity.replaceTokenKeys(),
     'user-rotate-admin': ({ password, areExposed }) => access.rotate(password, areExposed),
     'user-create': async ({ newProject, ...request }) => {
@@ -49,7 +59,13 @@ export function userCalls(
       throw new Failure('missing', 'project-missing', message);
     },
     'user-list': ({ after, limit = 10_000 }) => operator.listUsers({ after, limit }),
-    'user-show': ({ name }) => operator.showUser(name),
+    'user-show': async ({ name }) => {
+      const user = await operator.showUser(name);
+      return {
+        ...user,
+        ...((await secondFactors.isEnrolled(user.id)) && { has_second_factor: true }),
+      };
+    },
     'user-enable': async ({ name }) => {
       await operator.setEnabled(name, true);
       return await operator.showUser(name);

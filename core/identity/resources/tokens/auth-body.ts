@@ -10,11 +10,15 @@ const reference = Type.Object({
   name: Type.Optional(short),
   domain: Type.Optional(domain),
 });
+export const userWithPassword = Type.Object({
+  ...reference.properties,
+  password: Type.String({ maxLength: 4096 }),
+});
 const identity = Type.Object({
   methods: Type.Array(Type.String({ maxLength: 64 }), { maxItems: 8 }),
   password: Type.Optional(
     Type.Object({
-      user: Type.Object({ ...reference.properties, password: Type.String({ maxLength: 4096 }) }),
+      user: userWithPassword,
     }),
   ),
   token: Type.Optional(Type.Object({ id: Type.String({ maxLength: 4096 }) })),

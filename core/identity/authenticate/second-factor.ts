@@ -1,0 +1,132 @@
+/**
+ * A user's second factor: a credential of type `totp`, Keystone's MFA rules that demand it, and a
+ * credential with the hashes of the recovery codes. A recovery code takes the place of a passcode.
+ */
+import { hash } from 'node:crypto';
+import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
+import type { IdentityCore, Tx } from '../core.ts';
+import { identityFailure } from '../failures.ts';
+import { factorRulesOf } from '../resources/actors/user-options.ts';
+import { parseExtra } from '../resources/fields.ts';
+import { users } from '../resources/rows.ts';
+import { assignmentsOfUser } from '../rules/roles.ts';
+import { purposeOf, secretOf } from '../rules/s3-keys.ts';
+import type { UserRow } from '../tables.ts';
+import { randomBase32 } from './totp.ts';
+
+const recoveryType = 'totp-recovery';
+const recoveryCodeCount = 10;
+const recoveryCodeLength = 16;
+/** Programs keep their application credentials. */
+const rules = [['password', 'totp'], ['application_credential']];
+
+export interface FactorOffer {
+  readonly secret: string;
+  /** What an authenticator app reads from the QR code. */
+  readonly uri: string;
+}
+
+export class SecondFactors {
+  private readonly core: IdentityCore;
+
+  constructor(core: IdentityCore) {
+    this.core = core;
+  }
+
+  /** Stores nothing, so an enrolment that is abandoned locks nobody out. */
+  async offer(userId: string): Promise<FactorOffer> {
+    const user = await this.unenrolled(this.core.db, userId);
+    const secret = randomBase32(this.core.random, 32);
+    const uri = `otpauth://totp/Pileus:${encodeURIComponent(user.name)}?secret=${secret}&issuer=Pileus`;
+    return { secret, uri };
+  }
+
+  /** Returns the recovery codes. */
+  async enrol(userId: string, secret: string): Promise<string[]> {
+    const { core } = this;
+    const codes = Array.from({ length: recoveryCodeCount }, () =>
+      randomBase32(core.random, recoveryCodeLength),
+    );
+    await core.change(async (transaction) => {
+      const user = await this.unenrolled(transaction, userId);
+      await deleteRows(transaction, 'identity_credential', { user_id: userId, type: recoveryType });
+      const blobs = { totp: secret, [recoveryType]: codes.map(digestOf).join(' ') };
+      for (const [type, blob] of Object.entries(blobs)) {
+        const id = core.newId();
+        await insertRows(transaction, 'identity_credential', {
+          ...{ id, type, user_id: userId, project_id: null, extra: '{}', access_hash: null },
+          sealed_blob: core.sealer.seal(purposeOf(id), blob),
+        });
+      }
+      await setRules(transaction, user, rules);
+    });
+    return codes.map((code) => code.toLowerCase().replace(/.{4}(?=.)/g, '$&-'));
+  }
+
+  /** Also removes a factor and rules that were set through Keystone's API. */
+  remove(userId: string): Promise<void> {
+    return this.core.change(async (transaction) => {
+      for (const type of ['totp', recoveryType])
+        await deleteRows(transaction, 'identity_credential', { user_id: userId, type });
+      await setRules(transaction, await users.get(transaction, userId), undefined);
+    });
+  }
+
+  /** True if the text was an unused recovery code of the user. It is then used up. */
+  async spendRecoveryCode(userId: string, text: string): Promise<boolean> {
+    const { core } = this;
+    const digest = digestOf(text.toUpperCase().replace(/[\s-]/g, ''));
+    const find = async (db: Tx | IdentityCore['db']) =>
+      (await findRows(db, 'identity_credential', { user_id: userId, type: recoveryType })).find(
+        (row) => secretOf(core, row).split(' ').includes(digest),
+      );
+    // A wrong guess must not cost a transaction.
+    if ((await find(core.db)) === undefined) return false;
+    return await core.change(async (transaction) => {
+      const row = await find(transaction);
+      if (row === undefined) return false;
+      const rest = secretOf(core, row)
+        .split(' ')
+        .filter((one) => one !== digest);
+      const sealed_blob = core.sealer.seal(purposeOf(row.id), rest.join(' '));
+      await updateRows(transaction, 'identity_credential', { id: row.id }, { sealed_blob });
+      return true;
+    });
+  }
+
+  async isEnrolled(userId: string, db: Tx | IdentityCore['db'] = this.core.db): Promise<boolean> {
+    return (
+      (await findRow(db, 'identity_credential', { user_id: userId, type: 'totp' })) !== undefined
+    );
+  }
+
+  /** Whether the settings demand a second factor: the user has the role `admin` anywhere. */
+  async isRequiredOf(userId: string): Promise<boolean> {
+    const { settings, db, facts } = this.core;
+    if (!settings.administratorsNeedSecondFactor) return false;
+    const admin = await findRow(db, 'identity_role', { name: 'admin', domain_id: '' }, ['id']);
+    return (await assignmentsOfUser(facts, userId)).some(({ role_id }) => role_id === admin?.id);
+  }
+
+  /** Whoever knows only the password must not replace a factor, or rules that demand one. */
+  private async unenrolled(db: Tx | IdentityCore['db'], userId: string): Promise<UserRow> {
+    const user = await users.get(db, userId);
+    if (factorRulesOf(user).length > 0 || (await this.isEnrolled(userId, db)))
+      throw identityFailure('second-factor-exists', { user: user.name });
+    return user;
+  }
+}
+
+/** A code has 80 random bits, so a fast hash is enough. */
+const digestOf = (code: string): string => hash('sha256', code);
+
+async function setRules(transaction: Tx, user: UserRow, given: string[][] | undefined) {
+  const {
+    multi_factor_auth_rules: _,
+    multi_factor_auth_enabled: __,
+    ...others
+  } = parseExtra(user.options);
+  const mfa = given && { multi_factor_auth_enabled: true, multi_factor_auth_rules: given };
+  const options = JSON.stringify({ ...others, ...mfa });
+  await updateRows(transaction, 'identity_user', { id: user.id }, { options });
+}

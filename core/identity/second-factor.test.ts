@@ -1,0 +1,108 @@
+/** Enrolment, recovery codes, the limit on guesses, and the rule for administrators. */
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { systemClock } from '#common';
+import { decodeBase32, passcodesNow } from './authenticate/totp.ts';
+import { authBody, call, textAt } from './testing/client.ts';
+import { startTestCloud, type TestCloud } from './testing/cloud.ts';
+
+let cloud: TestCloud;
+beforeAll(async () => {
+  cloud = await startTestCloud({
+    settings: { passwordCostLog2: 10, administratorsNeedSecondFactor: true },
+  });
+});
+afterAll(() => cloud.close());
+
+const password = 'a passphrase';
+const ownerOf = (name: string) => ({ name, domain: { id: 'default' }, password });
+const act = (action: string, body: object) =>
+  call(cloud, 'POST', `/v3/auth/second-factor/${action}`, { body });
+const passcodeOf = (secret: string) =>
+  passcodesNow(decodeBase32(secret) ?? Buffer.alloc(0), systemClock.nowUs(), 0)[0] ?? '';
+const post = (identity: object) =>
+  call(cloud, 'POST', '/v3/auth/tokens', { body: { auth: { identity } } });
+const logIn = (name: string, passcode: string, given = password) =>
+  post({
+    methods: ['totp', 'password'],
+    password: { user: { ...ownerOf(name), password: given } },
+    totp: { user: { name, domain: { id: 'default' }, passcode } },
+  });
+const byPassword = (name: string) =>
+  call(cloud, 'POST', '/v3/auth/tokens', { body: authBody({ name, password }) });
+const create = (name: string, role = 'member') =>
+  cloud.identity.createUser({ name, password, project: 'team', role, s3: false });
+
+async function enrol(name: string) {
+  const user = ownerOf(name);
+  const secret = textAt(await act('offer', { user }), 'secret');
+  const { body } = await act('enrol', { user, secret, passcode: passcodeOf(secret) });
+  return { secret, codes: [body.recovery_codes].flat().map(String) };
+}
+
+test('a factor counts only once a passcode has confirmed it, and the password cannot replace it', async () => {
+  await create('ann');
+  const user = ownerOf('ann');
+  expect((await act('offer', { user: { ...user, password: 'wrong' } })).status).toBe(401);
+  const offered = textAt(await act('offer', { user }), 'secret');
+  expect((await act('enrol', { user, secret: offered, passcode: 'abcdef' })).status).toBe(400);
+  expect((await byPassword('ann')).status).toBe(201);
+  const { secret } = await enrol('ann');
+  expect((await byPassword('ann')).status).toBe(401);
+  expect((await logIn('ann', passcodeOf(secret))).status).toBe(201);
+  const again = { user, secret: offered, passcode: passcodeOf(offered) };
+  expect((await act('enrol', again)).status).toBe(409);
+  expect((await act('remove', { user, passcode: 'abcdef' })).status).toBe(401);
+  expect((await act('remove', { user, passcode: passcodeOf(secret) })).status).toBe(204);
+  expect((await byPassword('ann')).status).toBe(201);
+});
+
+test('a recovery code works once, and only beside the password', async () => {
+  await create('bob');
+  const [code = ''] = (await enrol('bob')).codes;
+  expect((await logIn('bob', code, 'wrong')).status).toBe(401);
+  const both = await Promise.all([logIn('bob', code), logIn('bob', code.toUpperCase())]);
+  expect(both.map(({ status }) => status).sort()).toEqual([201, 401]);
+});
+
+test('an application credential works after the enrolment', async () => {
+  const { userId } = await create('cat');
+  const token = String((await byPassword('cat')).headers['x-subject-token']);
+  const made = await call(cloud, 'POST', `/v3/users/${userId}/application_credentials`, {
+    token,
+    body: { application_credential: { name: 'robot' } },
+  });
+  await enrol('cat');
+  const [id, secret] = ['id', 'secret'].map((one) => textAt(made, `application_credential.${one}`));
+  const identity = { methods: ['application_credential'], application_credential: { id, secret } };
+  expect((await post(identity)).status).toBe(201);
+});
+
+test('wrong passcodes cause a pause, but not those of somebody without the password', async () => {
+  await create('dan');
+  const { secret, codes } = await enrol('dan');
+  const user = { name: 'dan', domain: { id: 'default' }, passcode: 'abcdef' };
+  for (let at = 0; at < 6; at++) await post({ methods: ['totp'], totp: { user } });
+  expect((await logIn('dan', passcodeOf(secret))).status).toBe(201);
+  using _ = vi.spyOn(systemClock, 'monotonicMs').mockReturnValue(systemClock.monotonicMs());
+  for (let at = 0; at < 5; at++) await logIn('dan', 'abcdef');
+  expect((await logIn('dan', passcodeOf(secret))).status).toBe(401);
+  expect((await logIn('dan', codes[0] ?? '')).status).toBe(201);
+  expect((await logIn('dan', passcodeOf(secret))).status).toBe(201);
+});
+
+test('an administrator gets no token without a factor, also after a reset', async () => {
+  const { userId } = await create('eve', 'admin');
+  const refused = await byPassword('eve');
+  expect([refused.status, refused.body]).toMatchObject([
+    403,
+    { error: { message: expect.stringContaining('pileus user totp enrol') } },
+  ]);
+  expect(await cloud.identity.authenticatePassword('team:eve', password)).toBeUndefined();
+  const id = await cloud.identity.tokenPastSecondFactor(userId);
+  expect((await post({ methods: ['token'], token: { id } })).status).toBe(201);
+  const { secret } = await enrol('eve');
+  expect((await logIn('eve', passcodeOf(secret))).status).toBe(201);
+  await cloud.identity.secondFactors.remove(userId);
+  expect((await logIn('eve', passcodeOf(secret))).status).toBe(401);
+  expect((await byPassword('eve')).status).toBe(403);
+});

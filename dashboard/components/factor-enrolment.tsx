@@ -1,0 +1,69 @@
+/** Shows the QR code of a new second factor, takes a first passcode, and shows the recovery codes. */
+import { useSignal } from '@preact/signals';
+import { encode } from 'uqr';
+import { hasStatus } from '../api/http.ts';
+import { enrolFactor, type FactorOffer, type Owner } from '../api/second-factor.ts';
+import { w } from '../i18n/index.ts';
+import { CodeBlock, Copyable } from './copy.tsx';
+import { Field, FieldError, useFields } from './fields.tsx';
+import { Form } from './form.tsx';
+
+export interface Enrolment {
+  readonly owner: Owner;
+  readonly offer: FactorOffer;
+}
+
+export function FactorEnrolment({ owner, offer, onDone }: Enrolment & { onDone(): void }) {
+  const [{ passcode }, bind] = useFields({ passcode: '' });
+  const codes = useSignal<readonly string[]>();
+  const enrol = async () => {
+    try {
+      codes.value = (await enrolFactor(owner, offer.secret, passcode)).recovery_codes;
+    } catch (error) {
+      throw hasStatus(error, 400) ? new FieldError('passcode', w.factor.wrongPasscode) : error;
+    }
+  };
+  if (codes.value !== undefined)
+    return (
+      <Form key="codes" button={w.factor.saved} submit={async () => onDone()}>
+        <p>{w.factor.keepCodes}</p>
+        <CodeBlock text={codes.value.join('\n')} />
+      </Form>
+    );
+  return (
+    <Form button={w.factor.turnOn} submit={enrol}>
+      <p>{w.factor.scan}</p>
+      <QrCode text={offer.uri} />
+      <Copyable text={offer.secret} />
+      <Field
+        label={w.log.passcode}
+        hint={w.factor.firstPasscode}
+        {...bind('passcode')}
+        autocomplete="one-time-code"
+        focus
+        required
+      />
+    </Form>
+  );
+}
+
+/** Black on white in both themes, since many scanners read no inverted code. */
+function QrCode({ text }: { readonly text: string }) {
+  const { size, data } = encode(text, { border: 4 });
+  const modules = data.flatMap((row, y) =>
+    row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : '')),
+  );
+  return (
+    <svg
+      role="img"
+      aria-label={w.factor.qrCode}
+      viewBox={`0 0 ${size} ${size}`}
+      width={4 * size}
+      height={4 * size}
+      shape-rendering="crispEdges"
+    >
+      <rect width={size} height={size} fill="white" />
+      <path d={modules.join('')} fill="black" />
+    </svg>
+  );
+}
