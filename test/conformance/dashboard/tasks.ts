@@ -154,7 +154,8 @@ export const userTasks: readonly Task[] = [
     effort: effort(3),
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.click(person.button('Delete'));
+      // The server's undo point has such a button too.
+      await person.click(person.button('Delete').first());
       await person.button('Undo').waitFor();
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
 
