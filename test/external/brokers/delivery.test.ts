@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { inParallel } from '#common';
 import { until } from '#common/testing/until';
 import { scriptOf } from '../../conformance/guides/guide-script.ts';
-import { launcher, runOk, TestCloud } from '../../support/cloud.ts';
+import { launcher, pileus, runOk, TestCloud } from '../../support/cloud.ts';
 import { LoopbackMember } from '../../support/loopback-member.ts';
 import { host } from '../daemon.ts';
 import { amqp, type Broker, kafka, login, mqtt, nats } from './brokers.ts';
@@ -98,9 +98,12 @@ test('every acknowledged change reaches each broker', async () => {
   await change([first, second]);
   await arrived(brokers);
 
-  await until(async () =>
-    expect(await first.pileus('status', '--verbose')).not.toContain('events waiting'),
-  );
+  // With a member down, the command exits with 1.
+  await until(async () => {
+    const { stdout } = await pileus(['status', '--verbose', '--data', cloud.data]);
+    expect(stdout).toMatch(/^job +where/m);
+    expect(stdout).not.toContain('events waiting');
+  });
   const shown = [await first.pileus('target', 'list'), await first.pileus('audit', '--json')];
   const logs = all.map((member) => member.read('log/pileus.log') ?? '');
   expect([...shown, ...logs].join()).not.toMatch(/of(%20| )the(%20| )broker/);
