@@ -26,6 +26,16 @@ test('data in the page cache is read without waiting, and without read-ahead', a
   expect(aged.volume.readNow(page, page, Buffer.alloc(page), 0)).toBe(true);
 });
 
+test("a segment's pieces share reads, although overwrites lie between them", async () => {
+  let reads = 0;
+  const aged = await fragmented(() => ++reads > 0);
+  const whole = Buffer.alloc(aged.sizeBytes);
+  reads = 0;
+  await aged.volume.read(0, whole.length, whole, 0);
+  // With a read for each piece, every overwrite would add two.
+  expect(reads).toBeLessThan(pages / 16);
+});
+
 test('any range is right, whichever of its pieces are in the page cache', async () => {
   const random = seededRandom(1);
   let cachedShare = 0;

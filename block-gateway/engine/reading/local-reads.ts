@@ -4,17 +4,37 @@ import type { Blobs } from '#quorum';
 import { decodeBlock, locateBlock } from '../segments/segment-format.ts';
 import type { Segment } from '../segments/segments.ts';
 import { cacheBlockBytes, sectorBytes } from '../units.ts';
-import { isPlain, type Miss } from './read-plan.ts';
+import { inStoredOrder, isPlain, type Miss, positionOf } from './read-plan.ts';
 
 /** With the device's blocks around them, these fit into the CPU cache. */
-const blocksMax = 7;
+const blocksMax = 8;
+/** The device verifies whole blocks, so a read for each side of such a gap would cost more. */
+const gapBytesMax = 32 * 1024;
 
-/** Copies misses that follow each other in one segment's data. Returns how many it has copied. */
-export function readLocally(blobs: Blobs, misses: readonly Miss[], target: Buffer): number {
-  let count = 0;
-  while (count < misses.length && copyRun(blobs, misses.slice(count, count + blocksMax), target))
-    count += blocksMax;
-  return Math.min(count, misses.length);
+/**
+ * Copies the misses that are at hand, and returns the others. Sorts `misses`, so that the pieces
+ * of a segment share a read even if overwrites lie between them.
+ */
+export function readLocally(blobs: Blobs, misses: Miss[], target: Buffer): Miss[] {
+  const rest: Miss[] = [];
+  let run: Miss[] = [];
+  for (const miss of misses.sort(inStoredOrder)) {
+    if (!isPlain(miss.segment, miss.block, miss.block)) rest.push(miss);
+    else if (continues(run, miss)) run.push(miss);
+    else {
+      if (!copyRun(blobs, run, target)) rest.push(...run);
+      run = [miss];
+    }
+  }
+  if (!copyRun(blobs, run, target)) rest.push(...run);
+  return rest;
+}
+
+function continues(run: readonly Miss[], miss: Miss): boolean {
+  const [head, tail] = [run[0], run.at(-1)];
+  if (head === undefined || tail === undefined) return true;
+  if (miss.segment !== head.segment || miss.block >= head.block + blocksMax) return false;
+  return positionOf(miss) - positionOf(tail) - tail.length <= gapBytesMax;
 }
 
 /** Whether the start of the miss can be read so. Its neighbours are then likely to be, too. */
@@ -34,8 +54,7 @@ function copyRun(blobs: Blobs, run: readonly Miss[], target: Buffer): boolean {
   const [head, tail] = [run[0], run.at(-1)];
   if (head === undefined || tail === undefined) return true;
   const { segment } = head;
-  if (!isPlain(segment, head.block, tail.block)) return false;
-  const start = locateBlock(segment, head.block).offset + head.from;
+  const start = positionOf(head);
   const last = locateBlock(segment, tail.block);
   const end = last.offset + (isWhole(tail) ? last.storedBytes : tail.from + tail.length);
   const stored = storedOf(blobs, segment, start, end - start);

@@ -28,9 +28,12 @@ const denseShare = 1 / 4;
 
 export const keyOf = ({ segment, block }: Miss) => BlockCache.key(segment.cacheId, block);
 
+export const inStoredOrder = (a: Miss, b: Miss): number =>
+  a.segment.slot - b.segment.slot || a.block - b.block || a.from - b.from;
+
 /** Sorts `misses`. */
 export function planReads(misses: Miss[], blocksMax = blocksPerRead): BlobRead[] {
-  misses.sort((a, b) => a.segment.slot - b.segment.slot || a.block - b.block || a.from - b.from);
+  misses.sort(inStoredOrder);
   const reads: BlobRead[] = [];
   let read: BlobRead | undefined;
   for (const miss of misses) {

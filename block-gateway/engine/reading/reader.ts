@@ -4,7 +4,7 @@
  *
  * Invariant: a read that succeeds leaves none of the target's earlier content, which may be another
  * tenant's. Each copy reports the bytes that it wrote, and with the misses they make up the length.
- * The fetcher counts its copies of the misses likewise.
+ * Local reads and the fetcher count their copies of the misses likewise.
  */
 import { assert } from '#common';
 import type { EngineContext } from '../context.ts';
@@ -33,7 +33,6 @@ export interface StoredRange {
 interface Gathering {
   readonly target: Buffer | undefined;
   readonly misses: Miss[] | undefined;
-  readonly mayReadLocally: boolean;
   at: number;
   writtenBytes: number;
 }
@@ -55,14 +54,10 @@ export class Reader {
 
   /** False if any data is not in memory. The content of `target` is then undefined. */
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
-    const mayReadLocally = length <= localNowBytesMax;
-    return this.gatherForGuest(offset, length, {
-      target,
-      at,
-      misses: undefined,
-      writtenBytes: 0,
-      mayReadLocally,
-    });
+    this.wasLocal = false;
+    const misses = length <= localNowBytesMax ? [] : undefined;
+    if (!this.gather(offset, length, { target, at, misses, writtenBytes: 0 })) return false;
+    return misses === undefined || this.takeLocal(misses, target).length === 0;
   }
 
   read(
@@ -73,15 +68,16 @@ export class Reader {
     caching: Caching = 'likely',
   ): Promise<void> {
     const misses: Miss[] = [];
-    const mayReadLocally = caching !== 'all';
-    this.gatherForGuest(offset, length, { target, at, misses, writtenBytes: 0, mayReadLocally });
-    return this.context.fetcher.read(misses, target, caching);
+    this.wasLocal = false;
+    this.gather(offset, length, { target, at, misses, writtenBytes: 0 });
+    const rest = caching === 'all' ? misses : this.takeLocal(misses, target);
+    return this.context.fetcher.read(rest, target, caching);
   }
 
   /** Reads by position in a segment, whatever the map says, and leaves the cache as it is. */
   readStored(segment: Segment, ranges: readonly StoredRange[], target: Buffer): Promise<void> {
     const misses: Miss[] = [];
-    const into = { target, at: 0, misses, writtenBytes: 0, mayReadLocally: false };
+    const into = { target, at: 0, misses, writtenBytes: 0 };
     let length = 0;
     for (const { offset, sectors, at } of ranges) {
       into.at = at;
@@ -117,21 +113,21 @@ export class Reader {
 
   private missesOf(offset: number, length: number): Miss[] {
     const misses: Miss[] = [];
-    this.gather(offset, length, {
-      target: undefined,
-      at: 0,
-      misses,
-      writtenBytes: 0,
-      mayReadLocally: false,
-    });
+    this.gather(offset, length, { target: undefined, at: 0, misses, writtenBytes: 0 });
     return misses;
   }
 
-  private gatherForGuest(offset: number, length: number, into: Gathering): boolean {
-    this.wasLocal = false;
-    const isDone = this.gather(offset, length, into);
-    if (!isDone || (into.misses?.length ?? 0) > 0) this.wasLocal = false;
-    return isDone;
+  /** Copies misses from a local store, and returns those that are left. */
+  private takeLocal(misses: Miss[], target: Buffer): Miss[] {
+    if (misses.length === 0) return misses;
+    const { blobs, fetcher } = this.context;
+    const coming: Miss[] = [];
+    const wanted: Miss[] = [];
+    // What was read ahead would otherwise stay in memory until it expires.
+    for (const miss of misses) (fetcher.isComing(miss) ? coming : wanted).push(miss);
+    const rest = readLocally(blobs, wanted, target);
+    this.wasLocal = rest.length + coming.length === 0;
+    return coming.length === 0 ? rest : coming.concat(rest);
   }
 
   private gather(offset: number, length: number, into: Gathering): boolean {
@@ -169,39 +165,19 @@ export class Reader {
         });
       return true;
     }
-    const run: Miss[] = [];
     for (let done = 0; done < bytes;) {
       const block = Math.floor((start + done) / cacheBlockBytes);
       const from = (start + done) % cacheBlockBytes;
       const length = Math.min(cacheBlockBytes - from, bytes - done);
       const key = BlockCache.key(segment.cacheId, block);
       const copied = target && cache.copy(key, from, length, target, at + done);
-      if (copied !== undefined) {
-        into.writtenBytes += copied;
-        if (run.length > 0 && !this.settle(run.splice(0), into)) return false;
-      } else if (target !== undefined || !cache.has(key)) {
-        if (misses === undefined && !into.mayReadLocally) return false;
-        run.push({ segment, block, from, length, at: at + done });
+      if (copied !== undefined) into.writtenBytes += copied;
+      else if (target !== undefined || !cache.has(key)) {
+        if (misses === undefined) return false;
+        misses.push({ segment, block, from, length, at: at + done });
       }
       done += length;
     }
-    return this.settle(run, into);
-  }
-
-  /** Copies neighbouring pieces from a local store, or adds them to the misses. */
-  private settle(run: readonly Miss[], into: Gathering): boolean {
-    const { blobs, fetcher } = this.context;
-    const { target, misses, mayReadLocally } = into;
-    const [head] = run;
-    if (head === undefined) return true;
-    // What was read ahead would otherwise stay in memory until it expires.
-    const isLocal = mayReadLocally && target !== undefined && !fetcher.isComing(head);
-    const count = isLocal ? readLocally(blobs, run, target) : 0;
-    if (count > 0) this.wasLocal = true;
-    for (const [at, miss] of run.entries())
-      if (at < count) into.writtenBytes += miss.length;
-      else if (misses === undefined) return false;
-      else misses.push(miss);
     return true;
   }
 }
