@@ -32,6 +32,7 @@ import type { Fences } from '../fences.ts';
 import { fieldsOf } from './blob-record.ts';
 import { type BlobState, encodeDescriptor, lengthOf, positionOf, startOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
+import { wantedInPageCache } from './read-now.ts';
 import type { RecordBatcher } from './record-batcher.ts';
 import { SyncRounds } from './sync-rounds.ts';
 
@@ -308,7 +309,8 @@ export class Blobs implements BlobSink {
     const until = Math.min(Math.ceil(end / blockBytes) * blockBytes, state.length);
     const bytes = until - from;
     const { readMemory, readCache, folder, direct } = this.options;
-    const cache = isUpkeep || bytes < (readCache?.readBytesMin ?? 0) ? undefined : readCache;
+    const isLong = bytes >= (readCache?.readBytesMin ?? 0);
+    const cache = isLong && !isUpkeep && !wantedInPageCache.has(state) ? readCache : undefined;
     const name = cache === undefined ? '' : `${key.id} ${first} ${bytes} ${folder}`;
     const cached = cache?.borrow(name);
     if (cached !== undefined) {

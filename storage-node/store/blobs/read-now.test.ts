@@ -34,6 +34,33 @@ test.each([content.length, 3000])('any range of %i bytes is read at once', async
   expect(isRight(0, 1)).toBeUndefined();
 });
 
+test('a range that was missed is not kept in the read cache, where it would be missed again', async () => {
+  const world = new SimulatedDevice();
+  const open = world.disk.open.bind(world.disk);
+  let reads = 0;
+  world.disk.open = async (path, mode) => {
+    const file = await open(path, mode);
+    const read: typeof file.read = (...range) => {
+      reads++;
+      return file.read(...range);
+    };
+    return { ...file, read, readCached: () => 0 };
+  };
+  const device = await world.open(seededRandom(1));
+  const readsOfThird = async (id: string, isMissed: boolean) => {
+    const blob = { id: id.repeat(32), hash: 1 };
+    await device.putBlob(blob, [content], {});
+    if (isMissed) expect(device.readBlobNow?.(blob, 0, 4096)).toBeUndefined();
+    for (let count = 0; count < 3; count++) {
+      reads = 0;
+      await device.readBlob(blob, 0, content.length);
+    }
+    return reads;
+  };
+  expect([await readsOfThird('a', false), await readsOfThird('b', true)]).toEqual([0, 1]);
+  await device.close();
+});
+
 test('damage is never returned, and a quarantine ends all reads', async () => {
   const { world, device, isRight } = await stored();
   expect(isRight(70_000, 100)).toBe(true);

@@ -9,7 +9,7 @@ import { type DiskFile, isFailure } from '#common';
 import type { BlobKey } from '#wire';
 import { blockBytes, blocksMatch } from '../../blobs/block-sums.ts';
 import { pagedReadBytesMax } from '../../blobs/page-sums.ts';
-import { startOf } from './blob-state.ts';
+import { type BlobState, startOf } from './blob-state.ts';
 import type { BlobsOptions } from './blobs.ts';
 
 /** More would leave the CPU cache before it is verified and copied. */
@@ -17,6 +17,9 @@ const memoryBytes = 640 * 1024;
 
 /** Shared by all stores of the thread. */
 let memory: Buffer | undefined;
+
+/** The blobs that such a read has missed. Their ranges belong in the page cache when read again. */
+export const wantedInPageCache = new WeakSet<BlobState>();
 
 export function readBlobNow(
   { blobStates, slots, log, readCache }: BlobsOptions,
@@ -28,15 +31,17 @@ export function readBlobNow(
   const end = offset + length;
   if (state === undefined || state.lost || offset < 0 || end > state.length) return undefined;
   const file = state.slot === 0 ? log.find(state.file)?.file : slots.findOpen(state.slot);
-  if (file === undefined) return undefined;
   const isSmall = length <= pagedReadBytesMax && state.length > blockBytes;
   const pageSums = isSmall ? readCache?.pageSums : undefined;
   const summed = { id: key.id, table: state.table };
   const pages = pageSums?.find(summed, offset, end);
   const from = pages?.from ?? offset - (offset % blockBytes);
   const until = Math.min(pages?.until ?? Math.ceil(end / blockBytes) * blockBytes, state.length);
-  const bytes = readAll(file, startOf(state) + from, until - from);
-  if (bytes === undefined) return undefined;
+  const bytes = file && readAll(file, startOf(state) + from, until - from);
+  if (bytes === undefined) {
+    wantedInPageCache.add(state);
+    return undefined;
+  }
   if (pages !== undefined) return pages.verify(bytes);
   if (!blocksMatch(state.table, from / blockBytes, bytes)) return undefined;
   pageSums?.learn(summed, from, bytes);
