@@ -212,11 +212,12 @@ export class Connection implements MovableConnection {
     }
   }
 
-  private pull(read: (targets: readonly Buffer[]) => number): void {
+  private pull(read: (targets: readonly Buffer[]) => number): boolean {
     try {
-      if (!this.closed) this.transmission?.pull(read);
+      return !this.closed && this.transmission?.pull(read) === true;
     } catch (error) {
       this.fail(error);
+      return false;
     }
   }
 

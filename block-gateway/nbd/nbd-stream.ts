@@ -18,14 +18,18 @@ import { type NbdTls, pskHint } from './tls.ts';
 const receiveBytes = 256 * 1024;
 /** The size of Node's reads while long payloads are expected. */
 const bulkReceiveBytes = 4096;
+const payloadsAtOnceMax = 8;
 
 export interface NbdStreamEvents {
   /** `bytes` are valid only during the call. False pauses the socket until `resume`. */
   readonly received: (bytes: Buffer) => boolean;
   /** Whether long payloads are expected. */
   readonly isBulk: () => boolean;
-  /** More input is likely. During the call, `read` fills the targets and returns the count. */
-  readonly readable: (read: (targets: readonly Buffer[]) => number) => void;
+  /**
+   * More input is likely. During the call, `read` fills the targets and returns the count. True if
+   * that has completed a payload.
+   */
+  readonly readable: (read: (targets: readonly Buffer[]) => number) => boolean;
   readonly ended: () => void;
   readonly failed: (error: Error) => void;
 }
@@ -139,8 +143,12 @@ export class NbdStream {
         return target;
       },
       filled: (count) => {
-        const isDrained = count < target.length;
-        if (this.receive(buffer.subarray(0, count)) && !isDrained) this.events.readable(read);
+        let hasMore = this.receive(buffer.subarray(0, count)) && count === target.length;
+        // Long writes that have already arrived share one flush and one write of replies.
+        for (let left = payloadsAtOnceMax; hasMore && this.events.readable(read) && --left > 0;) {
+          const next = read([short]);
+          hasMore = next > 0 && this.receive(short.subarray(0, next)) && next === short.length;
+        }
       },
     });
   }

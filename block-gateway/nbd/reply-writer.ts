@@ -105,9 +105,7 @@ export class ReplyWriter {
   simple(cookie: Cookie, error: number): void {
     const slot = this.reserve(16);
     if (slot === undefined) return;
-    slot.buffer.writeUInt32BE(simpleReplyMagic, slot.at);
-    slot.buffer.writeUInt32BE(error, slot.at + 4);
-    writeCookie(slot.buffer, slot.at + 8, cookie);
+    writeSimpleHeader(slot.buffer, slot.at, cookie, error);
     this.commit(16);
   }
 
@@ -213,26 +211,52 @@ function checkFilled(buffer: Buffer, from: number, until: number): void {
   throw new Failure('corrupt', 'reply-unfilled', message);
 }
 
-export function writeChunkHeader(
+/** The header before the data of a READ. */
+export function writeReadHead(
+  target: Buffer,
+  at: number,
+  request: Cookie & { readonly offset: number; readonly length: number },
+  isStructured: boolean,
+): void {
+  if (isStructured) {
+    writeChunkHeader(target, at, chunk.offsetData, request, request.length + 8);
+    writeOffset(target, at + 20, request.offset);
+  } else writeSimpleHeader(target, at, request, 0);
+}
+
+function writeSimpleHeader(target: Buffer, at: number, cookie: Cookie, error: number): void {
+  writeWord(target, at, simpleReplyMagic);
+  writeWord(target, at + 4, error);
+  writeCookie(target, at + 8, cookie);
+}
+
+function writeChunkHeader(
   target: Buffer,
   at: number,
   type: number,
   cookie: Cookie,
   length: number,
 ): void {
-  target.writeUInt32BE(structuredReplyMagic, at);
-  target.writeUInt16BE(replyFlagDone, at + 4);
-  target.writeUInt16BE(type, at + 6);
+  writeWord(target, at, structuredReplyMagic);
+  writeWord(target, at + 4, (replyFlagDone << 16) | type);
   writeCookie(target, at + 8, cookie);
-  target.writeUInt32BE(length, at + 16);
+  writeWord(target, at + 16, length);
 }
 
-export function writeOffset(target: Buffer, at: number, offset: number): void {
-  target.writeUInt32BE(Math.floor(offset / 2 ** 32), at);
-  target.writeUInt32BE(offset % 2 ** 32, at + 4);
+function writeOffset(target: Buffer, at: number, offset: number): void {
+  writeWord(target, at, Math.floor(offset / 2 ** 32));
+  writeWord(target, at + 4, offset % 2 ** 32);
 }
 
 function writeCookie(target: Buffer, at: number, cookie: Cookie): void {
-  target.writeUInt32BE(cookie.high, at);
-  target.writeUInt32BE(cookie.low, at + 4);
+  writeWord(target, at, cookie.high);
+  writeWord(target, at + 4, cookie.low);
+}
+
+/** The argument checks of `writeUInt32BE` would be a fifteenth of a small read. */
+function writeWord(target: Buffer, at: number, value: number): void {
+  target[at] = value >>> 24;
+  target[at + 1] = value >>> 16;
+  target[at + 2] = value >>> 8;
+  target[at + 3] = value;
 }

@@ -7,13 +7,11 @@ import { isFailure, type Logger } from '#common';
 import {
   baseAllocationId,
   blockSizes,
-  chunk,
   command,
   commandFlag,
   errorNumber,
   holeStatus,
   requestBytes,
-  simpleReplyMagic,
 } from '#common/nbd/protocol';
 import { containedSectors } from '#common/nbd/sectors';
 import { ByteDevice, enclosingSectors, trimRuns } from './byte-device.ts';
@@ -21,7 +19,7 @@ import type { ExportRequest, NbdAttachment, NbdDevice, StatusRun } from './expor
 import type { IoCounts } from './io-counts.ts';
 import type { IoMeter } from './io-meter.ts';
 import { Payload } from './payload.ts';
-import { type IoBuffers, type ReplyWriter, writeChunkHeader, writeOffset } from './reply-writer.ts';
+import { type IoBuffers, type ReplyWriter, writeReadHead } from './reply-writer.ts';
 import { badRequest, knownFlags, parseRequest, type Request } from './request.ts';
 
 export interface TransmissionOptions extends Pick<ExportRequest, 'structured' | 'contexts'> {
@@ -95,14 +93,16 @@ export class Transmission {
     return this.leaving ? bytes.length : at;
   }
 
-  /** Reads the rest of a long payload directly into its destination. */
-  pull(read: (targets: readonly Buffer[]) => number): void {
+  /** Reads the rest of a long payload directly into its destination. True if it is complete. */
+  pull(read: (targets: readonly Buffer[]) => number): boolean {
     const { incoming } = this;
-    if (incoming === undefined || !('payload' in incoming) || !this.isBulk) return;
-    if (this.leaving || this.full()) return;
+    if (incoming === undefined || !('payload' in incoming) || !this.isBulk) return false;
+    if (this.leaving || this.full()) return false;
     const { request, payload } = incoming;
     payload.advance(read(payload.targets));
-    if (payload.missingBytes === 0) this.complete(request, payload);
+    if (payload.missingBytes > 0) return false;
+    this.complete(request, payload);
+    return true;
   }
 
   /** Starts no more requests. `ended` is called once those in flight are done. */
@@ -288,6 +288,7 @@ export class Transmission {
     const { offset, length } = request;
     const { structured } = this.options;
     const head = structured ? structuredDataBytes : simpleDataBytes;
+    let own: Buffer;
     try {
       if (structured && length === 0) {
         this.replies.none(request);
@@ -297,24 +298,28 @@ export class Transmission {
         this.replies.hole(request, offset, length);
         return;
       }
-      const slot = this.replies.reserve(head + length);
-      if (slot !== undefined) {
-        if (this.device.readNow(offset, length, slot.buffer, slot.at + head)) {
-          this.writeReadHead(request, slot.buffer, slot.at);
-          this.replies.commit(head + length);
-          return;
-        }
+      const slot = length < bulkBytesMin ? this.replies.reserve(head + length) : undefined;
+      if (slot !== undefined && this.device.readNow(offset, length, slot.buffer, slot.at + head)) {
+        writeReadHead(slot.buffer, slot.at, request, structured);
+        this.replies.commit(head + length);
+        return;
+      }
+      // A long read makes both attempts in one buffer, so its canaries are planted once.
+      own = this.replies.reserveOwn(head + length);
+      if (slot === undefined && this.device.readNow(offset, length, own, head)) {
+        writeReadHead(own, 0, request, structured);
+        this.replies.own(own);
+        return;
       }
     } catch (error) {
       this.refuse(request, this.numberOf(error));
       return;
     }
     // After a failed read the buffer is not reused, in case part of the read still writes to it.
-    const own = this.replies.reserveOwn(head + length);
     const sinceMs = this.hold(length);
     this.device.read(offset, length, own, head).then(
       () => {
-        this.writeReadHead(request, own, 0);
+        writeReadHead(own, 0, request, structured);
         try {
           this.replies.own(own);
         } catch (error) {
@@ -327,18 +332,6 @@ export class Transmission {
         this.letGo(request, length, sinceMs);
       },
     );
-  }
-
-  private writeReadHead(request: Request, target: Buffer, at: number): void {
-    if (!this.options.structured) {
-      target.writeUInt32BE(simpleReplyMagic, at);
-      target.writeUInt32BE(0, at + 4);
-      target.writeUInt32BE(request.high, at + 8);
-      target.writeUInt32BE(request.low, at + 12);
-      return;
-    }
-    writeChunkHeader(target, at, chunk.offsetData, request, request.length + 8);
-    writeOffset(target, at + 20, request.offset);
   }
 
   /** `owned`: `source` is a pooled buffer, to be returned once the device has the data. */
