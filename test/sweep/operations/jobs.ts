@@ -59,6 +59,9 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
     { exempt: 'It runs once on a restored data folder, and reads keys from the devices.' },
   ],
   'server/data-plane/certificates.ts': [storesNothing],
+  'server/data-plane/keys/open-keys.ts': [
+    { exempt: 'It seals one row at a time again, by compare-and-set, and changes no content.' },
+  ],
   'server/data-plane/migration.ts': [
     { exempt: 'It needs a MinIO server. The objects move by imports, which are swept.' },
   ],

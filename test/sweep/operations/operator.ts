@@ -9,7 +9,7 @@ import { type Entry, type Operation, ofRegions, readsOnly } from './operation.ts
 
 /** The calls with these prefixes need an entry. */
 export const storageCall =
-  /^(verify|(backup|bucket|access|refusal|quota|container|import|migration|key|policy|conflict|image|volume)-)/;
+  /^(verify|(backup|bucket|access|refusal|quota|container|import|migration|key|master-key|policy|conflict|image|volume)-)/;
 
 const linkKey = 'x-container-meta-temp-url-key';
 
