@@ -13,6 +13,7 @@ import type { PendingSegment } from './pending-segment.ts';
 import type { SegmentCipher } from './segment-cipher.ts';
 import { viewsOf } from './segments/segment-buffer.ts';
 import type { SegmentListener } from './segments/segment-queue.ts';
+import { hasLongData } from './segments/short-segments.ts';
 import { isDeviceFull } from './segments/store-space.ts';
 import type { UploaderOptions } from './segments/uploader.ts';
 import { sectorBytes } from './units.ts';
@@ -23,6 +24,7 @@ export interface FlusherOptions extends UploaderOptions {
 
 /** The journals of a thread's volumes may take this much from the reserve of full devices. */
 const reserveSegmentsMax = 8;
+const arrivalWaitMsMax = 3;
 
 export class Flusher implements SegmentListener {
   private readonly options: FlusherOptions;
@@ -74,6 +76,7 @@ export class Flusher implements SegmentListener {
     // The other requests of the same read from a socket join this round.
     this.goal = Number.POSITIVE_INFINITY;
     await undefined;
+    if (queue.isReserved) await this.awaitArrivals();
     const goal = queue.writes;
     this.goal = goal;
     const { isRefusing } = this.options.context.storeSpace;
@@ -84,6 +87,14 @@ export class Flusher implements SegmentListener {
     const logged = await this.writeLog(isRefusing);
     if (!logged) await this.drain();
     this.safe = Math.max(this.safe, goal);
+  }
+
+  /** Sealing now would make a shorter segment, and the arriving write would be copied twice. */
+  private async awaitArrivals(): Promise<void> {
+    const { queue, context } = this.options;
+    const open = queue.unstored.at(-1);
+    if (open === undefined || !hasLongData(open, context.settings.segmentBytes)) return;
+    for (let waits = 0; waits < arrivalWaitMsMax && queue.isReserved; waits++) await queue.sleep(1);
   }
 
   /** Falls back to uploading. On a full cluster, journals what was to be uploaded. */

@@ -60,6 +60,25 @@ test.each([64, 100, 256, 1024])('a stream of %i KiB with flushes is stored once'
   for (let at = 0; at < count; at++) expect(await byteAt(recovered, at * size * kib)).toBe(at + 1);
 });
 
+test.each([
+  ['covers a long write that arrives at once', true, 2],
+  ['does not wait for a stalled write', false, 0],
+])('a flush of long writes %s', async (_, arrives, expected) => {
+  const { world, volume } = await opened();
+  const bytes = 128 * kib;
+  await volume.write(0, Buffer.alloc(bytes, 1), 0, bytes);
+  let isRevoked = false;
+  const reservation = volume.reserve(bytes, bytes, () => (isRevoked = true));
+  const flushed = volume.flush();
+  await new Promise(setImmediate);
+  for (const view of reservation?.views ?? []) view.fill(2);
+  if (arrives) expect(reservation?.commit()).toBe(true);
+  await advanceUntilSettled(world.clock, flushed);
+  expect([isRevoked, volume.stats().flushRounds]).toEqual([!arrives, 1]);
+  const recovered = await afterPowerLoss(world);
+  expect([await byteAt(recovered, 0), await byteAt(recovered, bytes)]).toEqual([1, expected]);
+});
+
 test('small writes stay in the journal, however many share a flush', async () => {
   const { volume, sent, writeThrough } = await opened();
   await writeThrough(0, 4 * kib);

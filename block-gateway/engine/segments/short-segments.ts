@@ -19,20 +19,24 @@ interface Surroundings {
   readonly buffers: { readonly pressure: number };
 }
 
+type Open = Pick<PendingSegment, 'usedBytes' | 'loggedBytes' | 'isInOrder'>;
+
+export function hasLongData(
+  { usedBytes, loggedBytes, isInOrder }: Open,
+  segmentBytes: number,
+): boolean {
+  // The upload includes what is journaled, so the FLUSH waits for at most twice its own data.
+  const newBytesMin = Math.max(bytesMin, shareMin * segmentBytes, loggedBytes);
+  return isInOrder && usedBytes - loggedBytes >= newBytesMin;
+}
+
 export function isWorthSealing(
-  {
-    usedBytes,
-    loggedBytes,
-    isInOrder,
-  }: Pick<PendingSegment, 'usedBytes' | 'loggedBytes' | 'isInOrder'>,
+  open: Open,
   segments: Pick<SegmentTable, 'count' | 'dataSectors'>,
   { settings: { segmentBytes }, buffers }: Surroundings,
 ): boolean {
-  const newBytes = usedBytes - loggedBytes;
   return (
-    isInOrder &&
-    // The upload includes what is journaled, so the FLUSH waits for at most twice its own data.
-    newBytes >= Math.max(bytesMin, shareMin * segmentBytes, loggedBytes) &&
+    hasLongData(open, segmentBytes) &&
     // Each takes a whole buffer until its slowest replica has answered.
     buffers.pressure < busyPressure &&
     segments.count - (segments.dataSectors * sectorBytes) / segmentBytes < extraSegmentsMax
