@@ -5,6 +5,10 @@ import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './r
 
 const scanChunkBytes = 1024 * 1024;
 const headBytesMax = 4096;
+/** Among dead records of this length, a read for each header costs less than reading them. */
+const skippedBytesMin = 256 * 1024;
+/** Covers the short records between two long ones. */
+const afterSkipBytes = 32 * 1024;
 
 /** A record, or a gap in which no record can be parsed. */
 export type LogItem =
@@ -37,10 +41,14 @@ export async function* walkLog(
   let memory: Buffer = Buffer.alloc(0);
   let window = memory;
   let windowAt = from;
+  /** The end of the last long dead record. */
+  let skippedUntil = Number.NEGATIVE_INFINITY;
   const load = async (at: number, bytes: number): Promise<void> => {
     windowAt = at - (at % directBlockBytes);
     const aheadBytes = at === from ? (range.firstPieceBytes ?? pieceBytes) : pieceBytes;
-    const readBytes = Math.min(Math.max(at - windowAt + bytes, aheadBytes), end - windowAt);
+    const isNearSkip = at - skippedUntil < skippedBytesMin;
+    const wantedBytes = Math.max(at - windowAt + bytes, isNearSkip ? afterSkipBytes : aheadBytes);
+    const readBytes = Math.min(wantedBytes, end - windowAt);
     if (memory.length < readBytes) {
       giveBack(memory);
       memory = alignedPool.take(wholeBlocks(Math.max(readBytes, pieceBytes)));
@@ -72,6 +80,7 @@ export async function* walkLog(
       }
       if (head === undefined) {
         at += deadBytes;
+        if (deadBytes >= skippedBytesMin) skippedUntil = at;
         continue;
       }
       if (at + head.length > windowAt + window.length && windowAt + window.length < end)
