@@ -66,8 +66,12 @@ export function quarantineKey(name: string): string {
   return `q${name}`;
 }
 
+/** A write asks several times in a row, and each new string would be flattened and hashed anew. */
+let lastBlob: { readonly key: BlobKey; readonly text: string } | undefined;
+
 export function blobKeyText(key: BlobKey): string {
-  return `b${hex32(key.hash)}${key.id}`;
+  if (lastBlob?.key !== key) lastBlob = { key, text: `b${hex32(key.hash)}${key.id}` };
+  return lastBlob.text;
 }
 
 export function blobKeyOf(text: string): BlobKey {
