@@ -120,9 +120,12 @@ test('no other code of the APIs opens or resolves an object', () => {
       .filter((path) => pattern.test(readFileSync(join(import.meta.dirname, path), 'utf8')))
       .sort();
   const resolving = ['s3/dispatch/find-object.ts', 'swift/dispatch/find-object.ts'];
-  // These send or delete a manifest or a symlink as such.
+  // These send, copy or delete a manifest or a symlink as such.
   const others = [
     's3/replication/foreign-replica.ts',
+    's3/replication/replica-copies.ts',
+    's3/tasks/delete-item.ts',
+    's3/tasks/write-copy.ts',
     'swift/containers/sync-sender.ts',
     'swift/objects/delete-large.ts',
   ];

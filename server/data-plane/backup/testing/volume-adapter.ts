@@ -13,6 +13,6 @@ export function adapterOf(
 ) {
   const keys = { get: async () => Buffer.alloc(32, 1), hasFile: () => false };
   const gateway = { volumes, keys, iscsiAttachments: async () => [], restoreIscsi };
-  const plane = { gateway, cluster: volumes.options, salt, control: { call } };
+  const plane = { gateway, cluster: volumes.options, salt, masterKeys: salt, control: { call } };
   return cloudVolumes(partial(plane), { random: seededRandom(1) });
 }
