@@ -170,6 +170,9 @@ iscsi-target:
 nbd-relay:
   test: block-gateway/golden/nbd-relay.test.ts
   1: block-gateway/golden/nbd-relay-1-request.bin
+nbd-write-back:
+  test: block-gateway/golden/nbd-write-back.test.ts
+  1: block-gateway/golden/nbd-write-back-1-reply.bin
 bench-result:
   test: bench/compare.test.ts
   1: bench/golden/result-v1.json
