@@ -39,7 +39,7 @@ import { type DeviceStore, DiskDevice } from './device-store.ts';
 import { Fences } from './fences.ts';
 import { DeviceFormat, type DeviceIdentity, ensureIdentity, seedOf } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
-import { checkLog, markLostLog } from './lost-files/lost-log.ts';
+import { checkLog, markLostLog, matchFiles } from './lost-files/lost-log.ts';
 import { StraySlots } from './lost-files/stray-slots.ts';
 import { checkpoint, type OpenedIndex, openIndex } from './open-index.ts';
 import { findNextSlot, openSlots } from './open-slots.ts';
@@ -480,21 +480,4 @@ async function correct(
   // The new format marker must not become durable before the recount.
   await index.flush();
   return true;
-}
-
-/**
- * Sets the sizes of sealed files from the ledger, and drops ledger entries without a file. Returns
- * the files that compaction had removed from the ledger but not yet unlinked.
- */
-async function matchFiles({ opened, log }: Opened): Promise<number[]> {
-  const { ledger, link } = opened;
-  const unlisted: number[] = [];
-  for (const number of log.numbers()) {
-    if (number >= link.file) break;
-    const end = ledger.find(number)?.end;
-    if (end === undefined) unlisted.push(number);
-    log.setSize(number, end ?? (await log.measure(number)));
-  }
-  for (const number of ledger.files.numbers()) if (!log.has(number)) ledger.forget(number);
-  return unlisted;
 }
