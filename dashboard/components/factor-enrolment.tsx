@@ -1,4 +1,4 @@
-/** Shows the QR code of a new second factor, takes a first passcode, and shows the recovery codes. */
+/** Shows a new second factor's QR code, takes a first passcode, and shows the recovery codes. */
 import { useSignal } from '@preact/signals';
 import { encode } from 'uqr';
 import { hasStatus } from '../api/http.ts';

@@ -77,7 +77,10 @@ async function countLosses() {
   const named = objects.filter(({ Key }) => stdout.includes(`papers/${Key} `));
   for (const { Bucket, Key, Body } of objects) {
     const reading = readObject(s3(), { Bucket, Key });
-    if (named.some((one) => one.Key === Key)) await expect(reading).rejects.toThrow();
+    if (named.some((one) => one.Key === Key))
+      await expect(reading).rejects.toThrow(
+        /damaged|corrupt|internal error|aborted|socket hang up/i,
+      );
     else expect(md5(await reading), Key).toBe(md5(Body));
   }
   let mebibytes = 0;

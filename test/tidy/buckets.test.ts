@@ -57,6 +57,7 @@ test('only the replicator and its imports reach into the object service', () => 
   const users = matching(/\.internals\b|[{,] internals ?[:,}]|'internals'/);
   expect(users.filter((path) => !/^(replicator|objects\/import)\//.test(path))).toEqual([
     'objects/create-service.ts',
+    'objects/encryption/retire-versions.ts',
   ]);
 });
 

@@ -22,6 +22,8 @@ const gates: Record<string, string> = {
   'common/http/acme-client.ts': 'membership/tls/acme-certificate.ts',
   'compute-hooks/drivers/libvirt/esx-libvirt.ts': start,
   'failover/database/sql-session.ts': start,
+  // Transit encrypts and decrypts, and stores nothing.
+  'membership/keys/vault.ts': onlyReads,
   'proxy/s3/notify/': 'proxy/s3/notify/courier.ts',
   'proxy/swift/containers/sync-sender.ts': feed,
   'replicator/foreign/replication-targets.ts': feed,

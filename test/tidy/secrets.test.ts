@@ -10,6 +10,7 @@ const checkers: Record<string, readonly CredentialKind[] | { readonly why: strin
   'cloud/orchestration/signals/caller.ts': { why: "a signal acts with its stack's delegation" },
   'compute-hooks/metadata/service.ts': { why: 'between parts of the cloud' },
   'core/identity/authenticate/authenticator.ts': { why: "a user's own login" },
+  'core/identity/authenticate/totp.ts': { why: "a user's own login" },
   'core/identity/passwords.ts': ['application-credential'],
   'core/volume/resources/transfers.ts': ['transfer-offer'],
   'membership/members/identity/login-cache.ts': { why: "a user's own login" },

@@ -16,16 +16,18 @@ test.each([
     };
     const folder = { files, clock, path: (...parts: string[]) => parts.join('/') };
     const member = { id: '', devices: [{ id: 0 }] };
+    const entry = { value: { files: {} } };
+    const masterKeys = { findKeyOfRecord: () => undefined };
     const core = {
       log: silentLogger,
       mesh: { self: { id: 'self' } },
       membership: { local: new Map([[0, {}]]) },
-      record: { value: { members: [member] }, state: { committed: {} } },
+      record: { value: { members: [member] }, state: { committed: entry, accepted: entry } },
       disks: { claimed: () => [], note: () => undefined },
     };
     // What follows it would change the data folder.
     const forget = vi.fn(() => expect.unreachable('let go'));
-    const disks = new MemberDisks({ core, folder, ownDevices: { forget } } as never);
+    const disks = new MemberDisks({ core, folder, masterKeys, ownDevices: { forget } } as never);
     const outcomes = [];
     for (member.id of owners)
       outcomes.push(...(await Promise.allSettled([disks.review(), clock.advance(10_000)])));

@@ -11,8 +11,8 @@ const planted: readonly Bug[] = [
   {
     name: 'a flush joins a round that began before its write',
     file: 'block-gateway/engine/flusher.ts',
-    from: 'this.goal === this.options.queue.writes',
-    to: 'this.goal <= this.options.queue.writes',
+    from: 'this.goal >= this.options.queue.writes',
+    to: 'this.goal >= 0',
   },
   {
     name: 'a journal append is not fenced',
