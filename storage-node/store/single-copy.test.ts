@@ -25,6 +25,7 @@ const rows = [
   rowOf('container', 9000, 0),
   rowOf('control-record', 50, 3000),
   rowOf('object', 200, 0),
+  rowOf('object', 6000, 0),
   rowOf('object-key', 100, 0),
 ];
 const last = rowOf('object', 100, 9000);

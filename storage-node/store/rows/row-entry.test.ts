@@ -35,7 +35,7 @@ test.each([0, 1, 2, 3, 80, 4096])(
 );
 
 test('metadata above the limit stays in the log', () => {
-  const state = stateOf(4097);
+  const state = stateOf(2 ** 20 + 1);
   const kept = decodeRowState(key, encodeRowState(key, state));
   expect(kept).toEqual({ ...state, meta: undefined });
   expect(decodeRowState(key, encodeRowState(key, stateOf(undefined)))).toEqual(

@@ -9,9 +9,10 @@ import { rowKeyOf } from '../../index/keys.ts';
 import { finishMix, mix, mixText, murmur1, murmur2 } from '../../mixing.ts';
 import type { RowState } from './row-state.ts';
 
-/** Larger metadata stays only in the log, since LevelDB rewrites its values many times. */
+/** In most tables, larger metadata stays only in the log, as LevelDB often rewrites values. */
 export const indexedMetaBytesMax = 4096;
-const settingsMetaBytesMax = 256 * 1024;
+/** Enough for an object of 10,000 parts. */
+const listedMetaBytesMax = 1024 * 1024;
 const settingsBodyBytesMax = 16 * 1024;
 
 /**
@@ -34,12 +35,17 @@ const settingsTables: ReadonlySet<string> = new Set([
   'volume-pin',
 ]);
 
+/** A listing cannot pass a row whose metadata is lost, and repair needs it to check a copy. */
+const listedTables = settingsTables.union(
+  new Set(['object', 'object-version', 'upload', 'upload-part']),
+);
+
 export const isBodyIndexed = (table: string, bodyLength: number): boolean =>
   bodyLength > 0 && bodyLength <= settingsBodyBytesMax && settingsTables.has(table);
 
 const isMetaIndexed = (key: string, { length }: Buffer): boolean =>
   length <= indexedMetaBytesMax ||
-  (length <= settingsMetaBytesMax && settingsTables.has(rowKeyOf(key).table));
+  (length <= listedMetaBytesMax && listedTables.has(rowKeyOf(key).table));
 
 const flagDeleted = 1;
 const flagLost = 2;
@@ -63,7 +69,7 @@ const epochBytes = 4;
 
 const seed = 0x2545f491;
 const scratch = Buffer.alloc(
-  fixedBytes + epochBytes + settingsMetaBytesMax + settingsBodyBytesMax + 3,
+  fixedBytes + epochBytes + listedMetaBytesMax + settingsBodyBytesMax + 3,
 );
 const scratchView = viewOf(scratch);
 
