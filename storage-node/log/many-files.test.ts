@@ -207,7 +207,7 @@ describe('a scrub pass', () => {
     expect((await device.status()).quarantined).toBe(1);
   });
 
-  test.each([true, false])('skips unreadable files, with other replicas: %s', async (hasPeers) => {
+  test.each([true, false])('finds unreadable files, with other replicas: %s', async (hasPeers) => {
     const world = await filled();
     const device = await world.open({ hasPeers });
     await putBlobs(device, [100], inFileBytes);
@@ -216,7 +216,7 @@ describe('a scrub pass', () => {
     for (const { name } of await world.disk.list('/device/blobs/000000'))
       world.unreadable.add(`/device/blobs/000000/${name}`);
     await scrub(device);
-    expect((await device.status()).quarantined).toBe(hasPeers ? 3 : 1);
+    expect((await device.status()).quarantined).toBe(3);
   });
 
   test('quarantines nothing while the whole disk fails', async () => {

@@ -536,3 +536,22 @@ test.each([20_000, 2 ** 20])(
     await device.close();
   },
 );
+
+test('compaction keeps the intact blocks of a corrupt blob', async () => {
+  const world = newWorld();
+  const sizes = { ownFileBytesMin: 2 ** 20, groupBytesMax: 2 ** 20, logFileBytes: 2 ** 19 };
+  const device = await open(world, sizes);
+  const content = seededRandom(1).bytes(2 * 65_536);
+  await device.putBlob(blobOf(1), [content], {});
+  await flip(world.disk, '/device/log/00000001.log', 110_000);
+  for (let round = 0; round < 8; round++) {
+    await device.putBlob(blobOf(2), [content], {});
+    await device.deleteBlob(blobOf(2));
+  }
+  await device.compactNow();
+  expect(await world.disk.exists('/device/log/00000001.log')).toBe(false);
+  expect((await device.status()).quarantined).toBe(1);
+  const first = await device.readBlob(blobOf(1), 0, 65_536);
+  expect(first.equals(content.subarray(0, 65_536))).toBe(true);
+  await device.close();
+});

@@ -6,6 +6,7 @@ import type { DeviceFeed } from '../index/change-feed.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import type { Space } from '../space/space.ts';
+import type { BadSectors } from './bad-sectors.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Compaction } from './compaction/compaction.ts';
@@ -31,6 +32,7 @@ export interface DeviceParts {
   readonly scans: Gate;
   readonly pacer: ScanPacer;
   readonly rows: Rows;
+  readonly badSectors: BadSectors;
   readonly blobs: Blobs;
   readonly fences: Fences;
   readonly format: DeviceFormat;

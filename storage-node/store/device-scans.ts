@@ -25,6 +25,7 @@ import {
   quarantineKey,
   rowKeyOf,
 } from '../index/keys.ts';
+import type { BadSectors } from './bad-sectors.ts';
 import { isLostText } from './blobs/blob-state.ts';
 import type { RefillMark } from './refill-mark.ts';
 import type { RowPurger } from './row-purger.ts';
@@ -40,6 +41,7 @@ export interface DeviceScanParts {
   readonly surveys: Gate;
   readonly contents: RowContents;
   readonly scrub: Scrub;
+  readonly badSectors: BadSectors;
   readonly feed: DeviceFeed;
   readonly purger: RowPurger;
   readonly onIndexDamage: () => void;
@@ -184,16 +186,20 @@ export class DeviceScans {
 
   private async quarantined({ after, limit }: RequestOf<'quarantined'>): Promise<DeviceScanReply> {
     const isCountZero = this.parts.quarantinedCount() === 0;
-    if (isCountZero && this.isCountConfirmed) return emptyDeviceScan;
+    const unreadable = this.parts.badSectors.names.filter((name) => name > (after ?? ''));
+    if (isCountZero && this.isCountConfirmed && unreadable.length === 0) return emptyDeviceScan;
     const from = quarantineKey(after ?? '');
     const range = { from, afterFrom: after !== undefined, until: 'r', limit };
     const { entries } = await this.parts.index.scan(range);
     this.isCountConfirmed = isCountZero && after === undefined && entries.length === 0;
-    const quarantined = entries.map(([name, what]): Quarantined => {
-      const inner = name.slice(1);
-      return what === 'row' ? { row: rowKeyOf(inner) } : { blob: blobKeyOf(inner) };
-    });
-    const next = entries.length === limit ? entries.at(-1)?.[0].slice(1) : undefined;
+    const listed = entries.map(([name]) => name.slice(1));
+    const all = unreadable.length > 0 ? [...new Set([...listed, ...unreadable])].sort() : listed;
+    const names = all.slice(0, limit);
+    const quarantined = names.map(
+      (name): Quarantined =>
+        name.startsWith('b') ? { blob: blobKeyOf(name) } : { row: rowKeyOf(name) },
+    );
+    const next = names.length === limit ? names.at(-1) : undefined;
     return { ...emptyDeviceScan, quarantined, next };
   }
 

@@ -336,7 +336,7 @@ export class DiskDevice implements DeviceStore {
       changeMark: this.firstMark + this.parts.committer.commits,
       rows,
       blobs,
-      quarantined,
+      quarantined: quarantined + this.parts.badSectors.count,
       ...(ledger.healed > 0 ? { healed: ledger.healed } : {}),
       ...(refill.active ? { refilling: true } : {}),
       ...(refill.lacksFragments ? { lacksFragments: true } : {}),

@@ -28,6 +28,7 @@ import { accountOf, type SpaceAccount } from '../space/account.ts';
 import { Ballast, pieceBytes, releaseBallast } from '../space/ballast.ts';
 import { regainSpace } from '../space/regain-space.ts';
 import { isDiskFull, Space } from '../space/space.ts';
+import { BadSectors } from './bad-sectors.ts';
 import { BlobStates } from './blob-states.ts';
 import { Blobs } from './blobs/blobs.ts';
 import { RecordBatcher } from './blobs/record-batcher.ts';
@@ -41,7 +42,7 @@ import { DeviceFormat, type DeviceIdentity, ensureIdentity, seedOf } from './ide
 import { FileGuard } from './lost-files/file-guard.ts';
 import { checkLog, markLostLog, matchFiles } from './lost-files/lost-log.ts';
 import { StraySlots } from './lost-files/stray-slots.ts';
-import { checkpoint, type OpenedIndex, openIndex } from './open-index.ts';
+import { checkpoint, matchFiles, type OpenedIndex, openIndex } from './open-index.ts';
 import { findNextSlot, openSlots } from './open-slots.ts';
 import { recount } from './recount.ts';
 import { type Recovered, recover } from './recovery.ts';
@@ -277,7 +278,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     nextBatch: opened.batch + 1,
     onOutcome: (failure) => space.note(failure),
   });
-  const unlisted = await matchFiles(from);
+  const unlisted = await matchFiles(opened, log);
   const recovered = await replayLog(options, from, { committer, registers, blobStates, fences });
   await log.resume(recovered.end);
   const isClean = opened.clean !== undefined && recovered.records === 0;
@@ -312,7 +313,14 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const readMemory = new ReadMemory(settings.readBufferBytes);
   // A separate gate, so that row reads do not queue behind large blob writes.
   const rowReads = new Gate({ name: 'row-reads', inFlightMax: diskCallsMax, waitingMax });
+  const badSectors = new BadSectors({
+    log,
+    logger: options.log,
+    clock,
+    hasPeers: options.hasPeers,
+  });
   const rows = new Rows({
+    badSectors,
     logger: options.log,
     reader: new RowReader(log, rowReads),
     readMemory,
@@ -326,6 +334,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
+    badSectors,
     logger: options.log,
     isHardDisk: options.isHardDisk ?? (() => false),
     freeBytes: () => space.freeBytes,
@@ -365,6 +374,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
   for (const number of unlisted) compaction.renew(number);
   const scrub = new Scrub({
+    badSectors,
     index,
     log,
     ledger,
@@ -382,6 +392,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
   const contents = new RowContents(log, gate);
   const deviceScans = new DeviceScans({
+    badSectors,
     index,
     quarantinedCount: () => ledger.counters.quarantined,
     scans,
@@ -393,7 +404,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onIndexDamage,
     refill,
   });
-  const stores = { index, log, ledger, committer, slots, strays, space, scans };
+  const stores = { index, log, ledger, committer, slots, strays, space, scans, badSectors };
   const parts: DeviceParts = {
     ...stores,
     pacer: new ScanPacer({ clock, pauseMsMax: settings.scanPauseMsMax, scansMax, waitingMax }),

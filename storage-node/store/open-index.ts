@@ -13,6 +13,7 @@ import {
   miscountedFormat,
 } from '../index/keys.ts';
 import { pagesOf } from '../index/pages.ts';
+import type { Log } from '../log/log.ts';
 import {
   type ChainEntry,
   decodeChainEntry,
@@ -133,4 +134,20 @@ async function cutChain(index: IndexStore, batch: number): Promise<void> {
     if (entries.length === 0) return;
     await index.apply(new Map(entries.map(([name]) => [name, undefined])));
   }
+}
+
+/**
+ * Sets the sizes of sealed files from the ledger, and drops ledger entries without a file. Returns
+ * the files that compaction had removed from the ledger but not yet unlinked.
+ */
+export async function matchFiles({ ledger, link }: OpenedIndex, log: Log): Promise<number[]> {
+  const unlisted: number[] = [];
+  for (const number of log.numbers()) {
+    if (number >= link.file) break;
+    const end = ledger.find(number)?.end;
+    if (end === undefined) unlisted.push(number);
+    log.setSize(number, end ?? (await log.measure(number)));
+  }
+  for (const number of ledger.files.numbers()) if (!log.has(number)) ledger.forget(number);
+  return unlisted;
 }

@@ -11,7 +11,7 @@
  * left to the next.
  */
 
-import { alignedPool, directBlockBytes, giveBack, isFailure } from '#common';
+import { giveBack, isFailure } from '#common';
 import { blobReadBytesMax, type DeviceScanReply, emptyDeviceScan, longReadBytes } from '#wire';
 import { encodeBlobHeader } from '../blobs/blob-file.ts';
 import { isIntact } from '../blobs/is-intact.ts';
@@ -22,6 +22,7 @@ import { type LogPosition, logHeaderBytes } from '../log/log.ts';
 import type { RecordHeads } from '../log/record-heads.ts';
 import { SuspectRegions } from '../log/suspect-regions.ts';
 import { walkLog } from '../log/walk-log.ts';
+import type { BadSectors } from './bad-sectors.ts';
 import { type BlobState, decodeBlobState } from './blobs/blob-state.ts';
 import type { LogRecordParts } from './compaction/live-records.ts';
 import { fenceRecord } from './fences.ts';
@@ -33,6 +34,7 @@ import { recordLength } from './rows/row-state.ts';
 export interface ScrubParts extends LogRecordParts {
   readonly heads: RecordHeads;
   readonly slots: Slots;
+  readonly badSectors: BadSectors;
   /** Without peers, unreadable data is not quarantined, since a later read may succeed. */
   readonly hasPeers: boolean;
   readonly onIndexDamage: () => void;
@@ -136,7 +138,7 @@ export class Scrub {
         return { ...emptyDeviceScan, next: `l${number}/${end}`, records, bytes: end - start };
       }
     } catch (error) {
-      await this.checkIsLocal(error);
+      await this.parts.badSectors.checkIsLocal(error);
       // The failed read started before this offset.
       const until = wholeBlocks(start + bytesMax + pieceBytes);
       await this.suspects.add({ file: number, offset: end }, until - end);
@@ -150,32 +152,16 @@ export class Scrub {
     return { ...emptyDeviceScan, next: `l${number + 1}`, records, bytes };
   }
 
-  /** Rethrows, unless it is an I/O error on a disk that can still read its newest log file. */
-  private async checkIsLocal(error: unknown): Promise<void> {
-    const { log, logger } = this.parts;
-    if (!isFailure(error) || error.code !== 'disk-error') throw error;
-    const tail = log.pin(log.lastNumber);
-    if (tail === undefined) throw error;
-    const block = alignedPool.take(directBlockBytes);
-    try {
-      await tail.file.read(block, 0, { isDirect: true });
-    } finally {
-      giveBack(block);
-      await log.unpin(tail);
-    }
-    logger.error({ err: error }, 'the scrub met a sector that cannot be read');
-  }
-
-  /** Verifies suspect content again, and quarantines it if it is unreadable. */
+  /** Verifies suspect content again, and calls `onUnreadable` for a bad sector. */
   private async recheck(
     verify: () => Promise<boolean>,
-    quarantine: (() => Promise<void>) | undefined,
+    onUnreadable: (() => Promise<void>) | undefined,
   ): Promise<boolean> {
     try {
       return await verify();
     } catch (error) {
-      await this.checkIsLocal(error);
-      if (this.parts.hasPeers) await quarantine?.();
+      await this.parts.badSectors.checkIsLocal(error);
+      await onUnreadable?.();
       return false;
     }
   }
@@ -202,10 +188,10 @@ export class Scrub {
     position: LogPosition,
     bytes: number,
     verify: () => Promise<boolean>,
-    quarantine?: () => Promise<void>,
+    onUnreadable?: () => Promise<void>,
   ): Promise<Checked> {
     if (!this.suspects.has(position)) return unread;
-    const good = await this.recheck(verify, quarantine);
+    const good = await this.recheck(verify, onUnreadable);
     if (!good) this.suspects.foundBad(position.file);
     return { bytes, good };
   }
@@ -217,9 +203,14 @@ export class Scrub {
       return { bytes: text.length, good: false };
     }
     if (row.lost) return unread;
-    const verify = () => this.parts.rows.verify(rowKeyOf(name), row);
-    const quarantine = () => this.parts.rows.records.quarantine(rowKeyOf(name), row);
-    return this.ifSuspect(row, recordLength(row), verify, quarantine);
+    const { rows, hasPeers, badSectors } = this.parts;
+    const key = rowKeyOf(name);
+    const onUnreadable = async () => {
+      if (await rows.rewrite(key, row, { meta: undefined, body: undefined })) return;
+      if (hasPeers) await rows.records.quarantine(key, row);
+      else badSectors.add(name);
+    };
+    return this.ifSuspect(row, recordLength(row), () => rows.verify(key, row), onUnreadable);
   }
 
   private async checkBlob(name: string, text: string): Promise<Checked> {
@@ -230,7 +221,9 @@ export class Scrub {
     }
     if (blob.lost) return unread;
     const verify = () => this.isWhole(name, blob);
-    const quarantine = () => this.parts.blobs.quarantine(blobKeyOf(name), blob);
+    const quarantine = async () => {
+      if (this.parts.hasPeers) await this.parts.blobs.quarantine(blobKeyOf(name), blob);
+    };
     if (blob.slot === 0 || this.suspects.has(blob))
       return this.ifSuspect(blob, blob.length, verify, quarantine);
     const good =

@@ -1,4 +1,5 @@
 /** Gives the corrupt replicas of a row their body back, under the same version. */
+import { giveBack } from '#common';
 import type { RowRef, StoredRow } from '#quorum';
 import { sameVersion } from '#wire';
 import type { ProbeParts } from '../probe.ts';
@@ -12,7 +13,8 @@ export async function restoreRow(
   const name = { table, partition, hash: hasher.ofPartition(table, partition) };
   const key = { ...name, sort };
   for (const device of view.primariesOf(key.hash)) {
-    const answer = await view.ask(device, (service) => service.readRow(key, { body: false }));
+    const answer = await view.ask(device, (service) => service.readRow(key, { body: true }));
+    if (typeof answer === 'object' && answer.body !== undefined) giveBack(answer.body);
     if (answer !== 'corrupt') continue;
     await view.ask(device, async (service) => {
       const page = await service.scanRows({ ...name, from: sort, inclusive: true, limit: 1 });

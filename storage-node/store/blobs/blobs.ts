@@ -1,61 +1,30 @@
 /** A store's blob operations: write, read, quarantine, delete, and copy for compaction. */
 
-import {
-  type DiskFile,
-  directBlockBytes,
-  type Gate,
-  giveBack,
-  isFailure,
-  type Logger,
-} from '#common';
+import { type DiskFile, directBlockBytes, giveBack, isFailure } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockReader } from '../../blobs/block-reader.ts';
 import { blockBytes, blocksMatch, combineBlockSums, sumsOf } from '../../blobs/block-sums.ts';
-import type { DirectWrites, PreparedWrite } from '../../blobs/direct-writes.ts';
+import type { PreparedWrite } from '../../blobs/direct-writes.ts';
 import { FirstReads } from '../../blobs/first-reads.ts';
 import { type KnownPages, pagedReadBytesMax } from '../../blobs/page-sums.ts';
-import type { ReadCache } from '../../blobs/read-cache.ts';
-import { narrowLoan, type ReadMemory } from '../../blobs/read-memory.ts';
-import type { FreeSlot, Slots } from '../../blobs/slots.ts';
+import { narrowLoan } from '../../blobs/read-memory.ts';
+import type { FreeSlot } from '../../blobs/slots.ts';
 import { totalLength } from '../../checks.ts';
 import { blobCorrupt, blobExists, blobMissing } from '../../failures.ts';
 import { blobKeyOf, blobKeyText, hashFloor } from '../../index/keys.ts';
 import type { Decided } from '../../index/lookups.ts';
 import { wholeBlocks } from '../../log/group-buffer.ts';
-import type { Log, LogPosition } from '../../log/log.ts';
+import type { LogPosition } from '../../log/log.ts';
 import { flagLost, type RecordFields, recordBodyBytesMax, recordTypes } from '../../log/record.ts';
-import type { RecordHeads } from '../../log/record-heads.ts';
-import type { BlobChange, BlobStates } from '../blob-states.ts';
+import type { BlobChange } from '../blob-states.ts';
 import type { Committer } from '../committer.ts';
-import type { Fences } from '../fences.ts';
 import { fieldsOf } from './blob-record.ts';
 import { type BlobState, encodeDescriptor, lengthOf, positionOf, startOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
+import type { BlobsOptions } from './blobs-options.ts';
 import { wantedInPageCache } from './read-now.ts';
-import type { RecordBatcher } from './record-batcher.ts';
 import { SyncRounds } from './sync-rounds.ts';
-
-export interface BlobsOptions {
-  readonly blobStates: BlobStates;
-  readonly fences: Fences;
-  readonly committer: Committer;
-  readonly log: Log;
-  readonly logger: Logger;
-  readonly heads: RecordHeads;
-  readonly slots: Slots;
-  readonly direct: DirectWrites;
-  readonly gate: Gate;
-  readonly isHardDisk: () => boolean;
-  readonly freeBytes: () => number;
-  readonly batcher: RecordBatcher;
-  readonly readMemory: ReadMemory;
-  readonly readCache: ReadCache | undefined;
-  /** Distinguishes this store's entries in the shared read cache. */
-  readonly folder: string;
-  readonly ownFileBytesMin: number;
-  readonly gatherBytes: number;
-}
 
 interface BlobRange {
   readonly offset: number;
@@ -63,6 +32,12 @@ interface BlobRange {
   readonly isDirect?: boolean;
   /** Verifies whole blocks, even if the checksums of the pages are known. */
   readonly isWhole?: boolean;
+}
+
+/** The body of a blob's log record. A damaged one is copied too, for its intact blocks. */
+interface StoredBody {
+  readonly body: Buffer;
+  readonly isIntact: boolean;
 }
 
 /** Shorter reads gain more from the kernel's readahead than direct I/O saves. */
@@ -174,6 +149,7 @@ export class Blobs implements BlobSink {
       const current = blobStates.current(key);
       if (current === undefined || current.lost) return false;
       if (current.length !== length || !current.table.equals(table)) throw blobExists(key);
+      if (this.options.badSectors.has(blobKeyText(key))) return false;
       await blobStates.pending.get(blobKeyText(key))?.done;
       return this.hasBytes(key, current);
     });
@@ -211,6 +187,7 @@ export class Blobs implements BlobSink {
         change = blobStates.pending.get(blobKeyText(key));
         return done;
       });
+      this.options.badSectors.forget(blobKeyText(key));
     } finally {
       if (slot !== undefined && change === undefined) await this.returnSlot(slot);
       // Until the log is truncated, recovery could find the record and would need the file.
@@ -282,7 +259,19 @@ export class Blobs implements BlobSink {
 
   async read(key: BlobKey, range: BlobRange): Promise<Buffer> {
     const queue = range.isDirect === true ? 'upkeep' : 'client';
-    return await this.options.blobStates.decide(queue, key, () => this.readNow(key, range));
+    const { blobStates, badSectors } = this.options;
+    const read = (part: BlobRange) => blobStates.decide(queue, key, () => this.readNow(key, part));
+    // Repair tests a replica by a single byte.
+    const failed = range.length > 1 ? undefined : badSectors.takeRetry(blobKeyText(key));
+    try {
+      if (failed !== undefined) {
+        giveBack(await read({ ...failed, isDirect: true }));
+        badSectors.forget(blobKeyText(key));
+      }
+      return await read(range);
+    } catch (error) {
+      return await badSectors.fail(blobKeyText(key), error, range);
+    }
   }
 
   private async readNow(key: BlobKey, range: BlobRange): Promise<Buffer> {
@@ -379,8 +368,8 @@ export class Blobs implements BlobSink {
     const inLog = await heads.isGood(state, state.bodyAt);
     if (!inLog) {
       const body =
-        state.slot === 0 ? await this.read(key, { offset: 0, length: state.length }) : undefined;
-      await this.copy(key, state, body);
+        state.slot === 0 ? await this.read(key, { offset: 0, length: state.length }) : nothing;
+      await this.copy(key, state, { body, isIntact: true });
     }
     return (state.slot === 0 || (await this.verifyHeader(key, state))) && inLog;
   }
@@ -439,6 +428,7 @@ export class Blobs implements BlobSink {
       committer.checkSpace();
       return this.appendTombstone(key, committer);
     });
+    this.options.badSectors.forget(blobKeyText(key));
   }
 
   private appendTombstone(key: BlobKey, committer: Committer): Promise<void> {
@@ -463,12 +453,12 @@ export class Blobs implements BlobSink {
   }
 
   /** Copies a live blob's record to the log's end. The caller may reuse `body` immediately. */
-  copy(key: BlobKey, position: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
-    const own = body && Buffer.from(body);
+  copy(key: BlobKey, position: LogPosition, { body, isIntact }: StoredBody) {
+    const own = { body: Buffer.from(body), isIntact };
     return this.options.blobStates.decide('upkeep', key, () => this.copyNow(key, position, own));
   }
 
-  private copyNow(key: BlobKey, position: LogPosition, body: Buffer | undefined) {
+  private copyNow(key: BlobKey, position: LogPosition, { body, isIntact }: StoredBody) {
     const current = this.options.blobStates.current(key);
     if (
       current === undefined ||
@@ -477,9 +467,9 @@ export class Blobs implements BlobSink {
     )
       return undefined;
     const { length, table, slot } = current;
-    const lost = current.lost || (slot === 0 && body === undefined);
+    const lost = current.lost || (slot === 0 && !isIntact);
     const type = slot === 0 ? recordTypes.blobInline : recordTypes.blobFile;
-    const chunks = slot === 0 ? [body ?? Buffer.alloc(length)] : [];
+    const chunks = slot === 0 ? [isIntact ? body : Buffer.concat([body], length)] : [];
     const fields = fieldsOf(key, type, encodeDescriptor(length, slot, table), chunks);
     return this.append(key, fields, { length, table, lost });
   }

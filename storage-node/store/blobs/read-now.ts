@@ -10,7 +10,7 @@ import type { BlobKey } from '#wire';
 import { blockBytes, blocksMatch } from '../../blobs/block-sums.ts';
 import { pagedReadBytesMax } from '../../blobs/page-sums.ts';
 import { type BlobState, startOf } from './blob-state.ts';
-import type { BlobsOptions } from './blobs.ts';
+import type { BlobsOptions } from './blobs-options.ts';
 
 /** More would leave the CPU cache before it is verified and copied. */
 const memoryBytes = 640 * 1024;

@@ -77,8 +77,12 @@ export function copyIfLive(
     case recordTypes.promise:
       return rows.copyPromise(namedOf(head).key, position);
     case recordTypes.blobInline:
-    case recordTypes.blobFile:
-      return blobs.copy(blobKeyOf(head), position, partsOf(record).body);
+    case recordTypes.blobFile: {
+      const bodyAt = head.headBytes + head.metaLength;
+      const body = record.bytes.subarray(bodyAt, bodyAt + head.bodyLength);
+      const isIntact = partsOf(record).body !== undefined;
+      return blobs.copy(blobKeyOf(head), position, { body, isIntact });
+    }
     case recordTypes.blobDelete:
       return blobs.copyTombstone(blobKeyOf(head));
     case recordTypes.fence:

@@ -6,6 +6,7 @@ import { rowCorrupt } from '../../failures.ts';
 import type { Decided } from '../../index/lookups.ts';
 import type { Log, LogPosition } from '../../log/log.ts';
 import { matches } from '../../log/record.ts';
+import type { BadSectors } from '../bad-sectors.ts';
 import type { Committer } from '../committer.ts';
 import type { NamedKey, Registers } from './registers.ts';
 import type { RowReader } from './row-reader.ts';
@@ -18,6 +19,7 @@ export interface RowRecordsOptions {
   readonly log: Log;
   readonly logger: Logger;
   readonly reader: RowReader;
+  readonly badSectors: BadSectors;
   readonly readMemory: ReadMemory;
   readonly cachedBodyBytesMax: number;
 }
@@ -51,13 +53,13 @@ export class RowRecords {
   }
 
   private async bodyFromLog(at: NamedKey, row: RowState): Promise<Buffer> {
-    const { reader, readMemory, cachedBodyBytesMax } = this.options;
+    const { readMemory, cachedBodyBytesMax } = this.options;
     const position = positionOf(this.hasMoved(row) ? await this.relocate(at, row) : row, 'body');
     const isCached = row.bodyLength <= cachedBodyBytesMax;
     const body = isCached
       ? Buffer.allocUnsafe(row.bodyLength)
       : readMemory.take(row.bodyLength, position.offset);
-    const filled = reader.fill(body, position);
+    const filled = this.fill(at, body, position);
     // Avoiding the await verifies the bytes while they are still in the CPU cache.
     if (!(filled === true || (await filled)) || !matches(body, row.bodyCrc)) {
       giveBack(body);
@@ -71,9 +73,23 @@ export class RowRecords {
   async withMetaFromLog(at: NamedKey, row: RowState): Promise<Row> {
     const meta = Buffer.allocUnsafe(row.metaLength);
     const position = positionOf(this.hasMoved(row) ? await this.relocate(at, row) : row, 'meta');
-    const isFilled = await this.options.reader.fill(meta, position);
+    const isFilled = await this.fill(at, meta, position);
     if (!isFilled || !matches(meta, row.metaCrc)) this.failCorrupt(at, row);
     return rowOf(at.key.sort, row, meta);
+  }
+
+  private fill({ name }: NamedKey, target: Buffer, position: LogPosition) {
+    const { reader, badSectors } = this.options;
+    const isRetry = badSectors.takeRetry(name) !== undefined;
+    const filled = reader.fill(target, position);
+    if (typeof filled === 'boolean' && !isRetry) return filled;
+    return Promise.resolve(filled).then(
+      (isFilled) => {
+        if (isRetry) badSectors.forget(name);
+        return isFilled;
+      },
+      (error: unknown) => badSectors.fail(name, error),
+    );
   }
 
   /** Compaction may have moved the record since the row was looked up. */

@@ -121,12 +121,14 @@ export class Rows {
     }
     const previous = this.previousOf(at, before.row);
     const isRepeated = decision.decision === 'repeated';
+    const { badSectors } = this.options;
     const done =
-      isRepeated && before.row?.lost !== true
+      isRepeated && before.row?.lost !== true && !badSectors.has(at.name)
         ? pending?.done
         : this.write(at, { write, fields }, before, isRepeated ? before.promise : undefined);
     if (!isRefilling) this.history.note(write, state.accepted);
     await done;
+    badSectors.forget(at.name);
     return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
 
@@ -274,14 +276,20 @@ export class Rows {
         body: ifIntact(stored.subarray(bodyAt), row.bodyCrc),
       };
       if (content.meta && content.body && this.options.heads.holds(stored)) return true;
-      const { meta, body } = completed(content, row);
       // An index rebuild needs the whole record, with its header.
-      if (meta && body) await this.copy(key, row, { meta, body });
-      else this.records.markLost(at, row);
+      if (!(await this.rewrite(key, row, content))) this.records.markLost(at, row);
       return false;
     } finally {
       await this.options.log.unpin(file);
     }
+  }
+
+  /** Writes a damaged record again. False if the index lacks a part that `intact` lacks too. */
+  async rewrite(key: RowKey, row: RowState, intact: RowContent): Promise<boolean> {
+    const { meta, body } = completed(intact, row);
+    if (meta === undefined || body === undefined) return false;
+    await this.copy(key, row, { meta, body });
+    return true;
   }
 
   /** Rewrites a promise whose log record is corrupt. Returns false in that case. */

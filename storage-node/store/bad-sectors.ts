@@ -1,0 +1,106 @@
+/**
+ * The rows and blobs that the disk has failed to read, in a store without other replicas. They
+ * count as corrupt, so that verification names them and repair replaces them. Only memory records
+ * that, and each is read again after a pause: the error may pass, and this is the only copy.
+ */
+import {
+  alignedPool,
+  type Clock,
+  directBlockBytes,
+  type Failure,
+  giveBack,
+  isFailure,
+  type Logger,
+} from '#common';
+import { blobCorrupt, rowCorrupt } from '../failures.ts';
+import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
+import type { Log } from '../log/log.ts';
+
+export interface BadSectorParts {
+  readonly log: Log;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  readonly hasPeers: boolean;
+}
+
+interface Range {
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** A hard disk stalls for seconds at each attempt. */
+const pauseMs = 60_000;
+const recordsMax = 10_000;
+const wholeRecord: Range = { offset: 0, length: 0 };
+
+export class BadSectors {
+  private readonly parts: BadSectorParts;
+  /** By index key. */
+  private readonly records = new Map<string, { readonly range: Range; dueMs: number }>();
+
+  constructor(parts: BadSectorParts) {
+    this.parts = parts;
+  }
+
+  get names(): string[] {
+    return [...this.records.keys()];
+  }
+
+  get count(): number {
+    return this.records.size;
+  }
+
+  has(name: string): boolean {
+    return this.records.has(name);
+  }
+
+  /** Call it when the record has been read, replaced or deleted. */
+  forget(name: string): void {
+    this.records.delete(name);
+  }
+
+  /** The range to read again, if the record is unreadable. Throws until the pause has passed. */
+  takeRetry(name: string): Range | undefined {
+    const record = this.records.get(name);
+    if (record === undefined) return undefined;
+    const nowMs = this.parts.clock.monotonicMs();
+    if (nowMs < record.dueMs) throw unreadable(name);
+    record.dueMs = nowMs + pauseMs;
+    return record.range;
+  }
+
+  /** Fails as `corrupt` for a bad sector, and otherwise with the read's own error. */
+  async fail(name: string, error: unknown, range = wholeRecord): Promise<never> {
+    if (this.parts.hasPeers) throw error;
+    await this.checkIsLocal(error);
+    this.add(name, range);
+    throw unreadable(name);
+  }
+
+  add(name: string, { offset, length } = wholeRecord): void {
+    if (this.records.has(name) || this.records.size >= recordsMax) return;
+    const dueMs = this.parts.clock.monotonicMs() + pauseMs;
+    this.records.set(name, { range: { offset, length }, dueMs });
+  }
+
+  /** Rethrows, unless it is an I/O error on a disk that can still read its newest log file. */
+  async checkIsLocal(error: unknown): Promise<void> {
+    const { log, logger } = this.parts;
+    if (!isFailure(error) || error.code !== 'disk-error') throw error;
+    const tail = log.pin(log.lastNumber);
+    if (tail === undefined) throw error;
+    const block = alignedPool.take(directBlockBytes);
+    try {
+      await tail.file.read(block, 0, { isDirect: true });
+    } finally {
+      giveBack(block);
+      await log.unpin(tail);
+    }
+    logger.error({ err: error }, 'the disk has a sector that cannot be read');
+  }
+}
+
+const unreadable = (name: string): Failure =>
+  name.startsWith('b')
+    ? blobCorrupt(blobKeyOf(name), 'sector')
+    : rowCorrupt(rowKeyOf(name), 'sector');
