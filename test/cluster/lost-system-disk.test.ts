@@ -120,6 +120,17 @@ test('an empty disk replaces one that was lost together with the data folder', a
   fs.mkdirSync(near('a'));
   await up(withKey());
   expect(await isIntact(cloud.info.s3, '/papers/secret')).toBe(true);
+  // Its master key was never exported, and went with the data folder.
+  expect((await machine.call('verify', {})).findings).toMatchObject([
+    { key: 'new-key', lacks: 'key' },
+  ]);
+  await machine.s3(cloud.info.s3, {
+    method: 'PUT',
+    path: '/papers/new-key',
+    body,
+    headers: encrypted,
+  });
+  expect(await isIntact(cloud.info.s3, '/papers/new-key')).toBe(true);
   await until(async () => expect(await machine.call('status')).toMatchObject({ healthy: true }));
   expect(fs.readlinkSync(machine.folder.path('devices', 'd4'))).toBe(near('a'));
 });
