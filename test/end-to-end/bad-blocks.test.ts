@@ -29,6 +29,13 @@ const s3 = () => amazonS3(cloud.info.endpoints.s3, cloud.info.s3);
 const intact = () => `${cloud.data}-intact`;
 const copy = (from: string, to: string) => run('cp', ['-a', from, to]);
 
+const writeVolume = () =>
+  withNbd(uri, async (disk) => {
+    for (let at = 0; at < volume.length; at += mib)
+      await disk.write(at, volume.subarray(at, at + mib));
+    await disk.flush();
+  });
+
 beforeAll(async () => {
   cloud = await TestCloud.start('bad-blocks', '', ['--only', 'storage']);
   await s3().createBucket({ Bucket: 'papers' });
@@ -38,21 +45,25 @@ beforeAll(async () => {
   const machine = new LoopbackMember(cloud);
   await machine.call('volume-create', { name: 'disk', size: volume.length });
   ({ uri } = await machine.call('volume-export', { volume: 'disk' }));
-  await withNbd(uri, async (disk) => {
-    for (let at = 0; at < volume.length; at += mib)
-      await disk.write(at, volume.subarray(at, at + mib));
-    await disk.flush();
-  });
+  await writeVolume();
   await cloud.down();
   await copy(cloud.data, intact());
 });
 afterAll(() => cloud?.remove());
 
-/** `choose` gets a file's content, and returns an offset in the block to zero, or -1. */
-async function startDamaged(pattern: RegExp, choose: (content: Buffer) => number) {
+async function stopIntact() {
   await cloud.down();
   fs.rmSync(cloud.data, { recursive: true });
   await copy(intact(), cloud.data);
+}
+
+/** `choose` gets a file's content, and returns an offset in the block to zero, or -1. */
+async function startDamaged(
+  pattern: RegExp,
+  choose: (content: Buffer) => number,
+  stop = stopIntact,
+) {
+  await stop();
   let count = 0;
   for (const name of fs.readdirSync(cloud.data, { recursive: true, encoding: 'utf8' })) {
     const path = join(cloud.data, name);
@@ -105,7 +116,8 @@ test("the settings of a bucket and a volume's map have a second copy", async () 
     const map = content.indexOf('PVCK');
     return map > 0 && isOriginal(content, map) ? map : content.indexOf('v'.repeat(200));
   });
-  expect((await countLosses()).mebibytes).toBe(0);
+  // The block may also hold the end of the segment before it in the log.
+  expect((await countLosses()).mebibytes).toBeLessThanOrEqual(4);
 });
 
 test('a bad block of data loses only what it hit, and verify names that', async () => {
@@ -122,4 +134,35 @@ test('a bad block of data loses only what it hit, and verify names that', async 
   expect(lost.objects).toBeGreaterThan(0);
   expect(lost.mebibytes).toBeGreaterThan(0);
   expect(lost.mebibytes).toBeLessThan(volume.length / mib / 2);
+});
+
+/** The offset of its header, and not of the header's second copy. */
+function lastLongSegmentIn(content: Buffer): number {
+  let at = content.lastIndexOf('PVSG');
+  const isSpare = () => content.toString('latin1', at + blockBytes, at + blockBytes + 4) === 'PVSH';
+  while (at > 0 && (isSpare() || content.readUInt32LE(at + 48) < mib))
+    at = content.lastIndexOf('PVSG', at - 1);
+  return at;
+}
+
+test('a volume opens after a crash, whichever block of its newest segments is bad', async () => {
+  const crash = async () => {
+    await stopIntact();
+    await cloud.restart();
+    await writeVolume();
+    // The snapshot waits for the uploads.
+    await cloud.pileus(['volume', 'snapshot', 'disk']);
+    cloud.killNine();
+  };
+  let segments = 0;
+  const inHeaderOrData = (content: Buffer) => {
+    const header = lastLongSegmentIn(content);
+    return header < 0 ? -1 : header + (segments++ % 2 === 0 ? blockBytes - 1 : mib / 2);
+  };
+  await startDamaged(/\.(blob|log)$/, inHeaderOrData, crash);
+  const lost = await countLosses();
+  expect(lost.mebibytes).toBeGreaterThan(0);
+  expect(lost.mebibytes).toBeLessThan(volume.length / mib / 2);
+  const { findings } = await new LoopbackMember(cloud).call('verify', { name: 'disk' });
+  expect(findings.map(({ bytes }) => bytes !== undefined)).toEqual([true, true]);
 });

@@ -45,6 +45,7 @@ import {
 } from '../segments/segment-format.ts';
 import { findSegmentHeader, readSegmentData } from '../segments/segment-source.ts';
 import type { Segment } from '../segments/segments.ts';
+import { segmentChunks } from '../segments/spare-header.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
 import type { OldLog } from './old-logs.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
@@ -246,6 +247,8 @@ class Recovery {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);
     const end = await this.prefixEnd(run, found, logs);
+    // An only replica is a quorum. Uploading it again would fail at a single bad block.
+    const doubted = this.options.context.blobs.isSingleCopy === true ? 0 : uploadWindow;
     let settled = run.first;
     let next = run.first;
     let previous: SegmentExtent | undefined;
@@ -254,7 +257,7 @@ class Recovery {
       const segment = header ?? (await this.logged(run, next, logs));
       if (segment === undefined || segment.entries.count !== this.entryCounts.get(next))
         throw segmentUnreachable(this.options.before.id, next);
-      const settles = header !== undefined && next === settled && next <= lastStored - uploadWindow;
+      const settles = header !== undefined && next === settled && next <= lastStored - doubted;
       if (header !== undefined && settles) {
         this.loader.apply(header, run);
         settled++;
@@ -399,7 +402,10 @@ class Recovery {
       if (this.refused.length === 0) {
         const blocks = encodeBlocks(splitIntoBlocks(data), { number, epoch }, ciphers.of(volumeId));
         const fence = { scope: volumeId, epoch };
-        await context.blobs.put([bytes, ...blocks], { id: segment.blobId, fence });
+        await context.blobs.put(segmentChunks(context.blobs, bytes, blocks), {
+          id: segment.blobId,
+          fence,
+        });
         return;
       }
     } catch (error) {
@@ -414,6 +420,10 @@ class Recovery {
     const { context, before, epoch: own } = this.options;
     const wasClosed = before.gateway === '' || this.options.continuation !== undefined;
     if (wasClosed && prefix.next === run.first) return;
+    // The writer may have ended between the upload of a segment and the deletion of its journal.
+    const recent = Math.max(run.first, prefix.lastStored - uploadWindow + 1);
+    for (const number of sequence(recent, prefix.settled))
+      await deleteReplicatedLog(context.blobs, segmentOfRun(before.id, run, number));
     const until = Math.max(prefix.next, prefix.lastStored + 1) + strayWindow + headersAtOnce;
     for (const number of sequence(prefix.settled, until)) {
       const segment = segmentOfRun(before.id, run, number);

@@ -11,8 +11,8 @@ import {
   decodeSegmentHeader,
   locateBlock,
   type SegmentHeader,
-  segmentHeaderLength,
 } from './segment-format.ts';
+import { readHeaderBytes } from './spare-header.ts';
 
 export const blobReadMax = 1024 * 1024;
 
@@ -23,10 +23,7 @@ export async function findSegmentHeader(
   const { volume, number, epoch } = segment;
   const id = segmentBlobId(segment);
   try {
-    let source = await blobs.read(id, 0, cacheBlockBytes);
-    const length = segmentHeaderLength(source);
-    if (length > source.length) source = await blobs.read(id, 0, length);
-    const header = decodeSegmentHeader(source, volume);
+    const header = decodeSegmentHeader(await readHeaderBytes(blobs, id), volume);
     if (header.number === number && header.epoch === epoch) return header;
     throw corruptFormat('segment-identity', { number });
   } catch (error) {

@@ -20,6 +20,7 @@ import {
   encodeSegmentHeader,
 } from './segment-format.ts';
 import type { SegmentListener, SegmentQueue } from './segment-queue.ts';
+import { segmentChunks } from './spare-header.ts';
 import { isDeviceFull } from './store-space.ts';
 
 export interface UploaderOptions {
@@ -164,9 +165,11 @@ export class Uploader implements SegmentListener {
     const header = encodeSegmentHeader(fields);
     // Invariant: the header's length is fixed at sealing. A checkpoint may have recorded it.
     assert(header.length === segment.headerBytes, 'a sealed segment keeps its header length');
-    if (dataBytes === 0 || cipher !== undefined || bytesOf(blocks) < dataBytes)
-      return [header, ...encodeBlocks(blocks, { number, epoch }, cipher)];
-    return [header, encodeBlocksInPlace(pending.buffer, dataBytes, number)];
+    const stored =
+      dataBytes === 0 || cipher !== undefined || bytesOf(blocks) < dataBytes
+        ? encodeBlocks(blocks, { number, epoch }, cipher)
+        : [encodeBlocksInPlace(pending.buffer, dataBytes, number)];
+    return segmentChunks(this.options.context.blobs, header, stored);
   }
 
   private async rest(error: unknown, attempt: number, pending: PendingSegment): Promise<void> {

@@ -18,6 +18,7 @@ import {
 } from '../../engine/segments/blob-names.ts';
 import { CacheIds } from '../../engine/segments/segments.ts';
 import { sectorBytes } from '../../engine/units.ts';
+import { unlessDamaged } from '../backups/changed-ranges.ts';
 
 export type ProbeBlob = (id: string) => Promise<BlobCondition>;
 
@@ -26,6 +27,8 @@ export interface Content {
   readonly volumeId: string;
   readonly sizeBytes: number;
   readonly manifest: Manifest;
+  /** A point in time may need the data that later writes have replaced. */
+  readonly isRetained?: boolean;
 }
 
 export interface Assessment {
@@ -39,7 +42,7 @@ const probesAtOnce = 8;
 
 export async function assessManifest(
   blobs: Blobs,
-  { volumeId, sizeBytes, manifest }: Content,
+  { volumeId, sizeBytes, manifest, isRetained }: Content,
   probe: ProbeBlob,
 ): Promise<Assessment> {
   const damaged = new Map<string, BlobCondition['state']>();
@@ -52,11 +55,17 @@ export async function assessManifest(
   await probeAll(mapBlobsOf(volumeId, stored));
   for (const id of partsOf(volumeId, manifest))
     if (await repairIfHalfLost(blobs, id, probe)) damaged.delete(id);
-  if (![...damaged.values()].every((one) => one === 'degraded'))
-    return { damaged, state: undefined };
-  const state = await loadState(blobs, { volumeId, sizeBytes, manifest: stored });
-  const live = [...state.segments.all()].filter(({ liveSectors }) => liveSectors > 0);
-  await probeAll(live.map(({ blobId }) => blobId));
+  const states = new Set(damaged.values());
+  if (states.has('unavailable')) return { damaged, state: undefined };
+  // The header of a lost segment may still be readable, and opening needs no more of it.
+  const loading = loadState(blobs, { volumeId, sizeBytes, manifest: stored });
+  const state = await (states.has('lost') ? unlessDamaged(loading) : loading);
+  if (state === undefined) return { damaged, state };
+  const live: string[] = [];
+  for (const { blobId, liveSectors } of state.segments.all())
+    if (liveSectors > 0) live.push(blobId);
+    else if (damaged.get(blobId) === 'lost' && isRetained !== true) damaged.delete(blobId);
+  await probeAll(live);
   return { damaged, state };
 }
 

@@ -17,6 +17,7 @@ import {
   segmentHeaderBytes,
 } from '../../engine/segments/segment-format.ts';
 import type { Segment } from '../../engine/segments/segments.ts';
+import { readHeaderBytes, segmentChunks } from '../../engine/segments/spare-header.ts';
 import {
   blockTrailerBytes,
   cacheBlockBytes,
@@ -60,7 +61,10 @@ export async function rebuildSegment(
   const { segment } = lost;
   const read = (offset: number, length: number) => blobs.read(segment.blobId, offset, length);
   const kept = await unlessDamaged(
-    read(0, segment.headerBytes).then((bytes) => ({ bytes, ...decodeSegmentHeader(bytes) })),
+    readHeaderBytes(blobs, segment.blobId).then((source) => {
+      const header = decodeSegmentHeader(source);
+      return { bytes: source.subarray(0, header.headerBytes), ...header };
+    }),
   );
   if (kept === undefined && lost.isReplayed) return undefined;
   const blocks: (Buffer | undefined)[] = [];
@@ -90,7 +94,8 @@ export async function rebuildSegment(
   const header = kept?.bytes ?? newHeader(lost, segment.packed ? blockEndsOf(plain) : undefined);
   if (header === undefined || !fitted.every((bytes) => bytes !== undefined)) return undefined;
   const encoded = encodeBlocks(fitted, segment, segment.cipher);
-  return [header, ...blocks.flatMap((stored, at) => stored ?? encoded.slice(2 * at, 2 * at + 2))];
+  const all = blocks.flatMap((stored, at) => stored ?? encoded.slice(2 * at, 2 * at + 2));
+  return segmentChunks(blobs, header, all);
 }
 
 /** Takes all that the copies have, since every later state of the volume refers to less. */

@@ -102,10 +102,11 @@ export class VolumeContents {
   private async findContent(volumeId: string, point: VolumePoint): Promise<Content | undefined> {
     const head = await this.findReady(volumeId);
     if (head === undefined) return undefined;
-    if (point.kind === 'volume') return contentOf(head, head);
+    if (point.kind === 'volume')
+      return { ...contentOf(head, head), isRetained: (head.retentionS ?? 0) > 0 };
     if (point.kind === 'history') {
       const entry = head.history?.find(({ atUs }) => atUs === point.atUs);
-      return entry && contentOf(head, entry);
+      return entry && { ...contentOf(head, entry), isRetained: true };
     }
     const pin = await findPin(this.tables, head.id, point.id);
     return pin && isSnapshot(pin)
