@@ -21,7 +21,7 @@ export const commandWindow = 128;
 /** All input of a login or a discovery session. */
 export const loginBytesMax = 64 * 1024;
 /** Read data waits for the socket, so only an initiator that reads no response reaches this. */
-const unsentBytesMax = 16 * 2 ** 20;
+const unsentBytesMax = 2 * 2 ** 20;
 const padding = Buffer.alloc(3);
 
 const unmapped = (address = ''): string => address.replace(/^::ffff:(?=.*\.)|%.*/g, '');

@@ -32,7 +32,7 @@ export class OpenTargets {
   private readonly parts: OpenTargetsParts;
   /** By `TargetSource.key`. */
   private readonly open = new Map<string, OpenTarget>();
-  /** By serial number. The targets of one volume share its locks and reservations. */
+  /** By serial number for the targets that may write a volume together, and otherwise by key. */
   private readonly units = new Map<string, LogicalUnit>();
   private readonly locks = new KeyedLocks();
   private readonly shares: Shares;
@@ -99,7 +99,8 @@ export class OpenTargets {
   private begin(target: OpenTarget, connection: Connection, admission: NormalAdmission): void {
     const { channel: device, sessions, source } = target;
     const { serial, key } = source;
-    const unit = this.units.getOrInsertComputed(serial, () => new LogicalUnit(serial));
+    const unitKey = source.isShared && !source.readOnly ? serial : key;
+    const unit = this.units.getOrInsertComputed(unitKey, () => new LogicalUnit(serial));
     const { clock } = this.parts;
     const { iqn } = namesOf(key);
     const session = new Session({ ...admission, connection, device, unit, iqn, clock });
@@ -109,7 +110,7 @@ export class OpenTargets {
     connection.ended.addEventListener('abort', () => {
       sessions.delete(session);
       unit.leave(session);
-      if (unit.initiators.size === 0) this.units.delete(serial);
+      if (unit.initiators.size === 0) this.units.delete(unitKey);
       if (sessions.size === 0) this.close(target, session.hasLoggedOut);
     });
     admission.confirm();

@@ -3,10 +3,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { until } from '#common/testing/until';
 import { blockCdb, encode, RawInitiator, startIscsiFixture } from '../testing/raw-initiator.ts';
+import { commandWindow } from './connection.ts';
 import { pingMs, pingsMissedMax } from './liveness.ts';
 import { field, newHeader, opcode, opcodeOf, type Pdu, taskTagOf } from './pdu.ts';
-import { packed } from './scsi/command.ts';
-import { sense } from './scsi/sense.ts';
+import { packed, transferBytesMax } from './scsi/command.ts';
+import { unitBytesMax, unitTasksMax } from './scsi/logical-unit.ts';
+import { sense, status } from './scsi/sense.ts';
 
 let fixture: Awaited<ReturnType<typeof startIscsiFixture>>;
 beforeEach(async () => {
@@ -188,4 +190,51 @@ test('every random command gets a status, and none changes a read-only target', 
     await initiator.next(initiator.send(opcode.logout));
     expect(initiator.inbox.map(opcodeOf)).toEqual([]);
   }
+});
+
+test("a lost path's write does not land after a newer one of a path that was already there", async () => {
+  const [lost, live] = [await logIn(1), await logIn(2)];
+  await fixture.volumes.change(fixture.id, { qos: { writeIops: 4 } });
+  // WRITE SAME writes a pattern in several steps.
+  const blocks = 2 ** 14;
+  lost.begin(blockCdb(0x93, 0, blocks), Buffer.alloc(512, 1));
+  await lost.ping();
+  lost.socket.destroy();
+  expect(await live.write(blocks - 1, 2)).toMatchObject(good);
+  expect(await (await logIn(3)).read(blocks - 1)).toBe(2);
+});
+
+test('only targets that may write together share reservations and resets', async () => {
+  const reserve = Buffer.of(0x16);
+  const writer = await logIn();
+  await writer.write(0, 1);
+  for (const mode of ['ro', 'rw'] as const) {
+    const other = await RawInitiator.logIn(await fixture.exportAs(mode, mode));
+    await other.command(reserve);
+    expect(await writer.write(0, 2)).toMatchObject(good);
+    await manage(other, 7);
+    expect(await writer.write(0, 3)).toMatchObject(good);
+  }
+  const shared = async (name: string, mode: 'rw' | 'ro') =>
+    RawInitiator.logIn(await fixture.exportAs(name, mode, true));
+  const hosts = [await shared('reader', 'ro'), await shared('a', 'rw'), await shared('b', 'rw')];
+  const statuses: number[] = [];
+  for (const host of hosts) statuses.push((await host.command(reserve)).status);
+  expect(statuses).toEqual([0, 0, status.reservationConflict]);
+});
+
+test('further sessions give a volume no more tasks or memory', async () => {
+  const sessions: RawInitiator[] = [];
+  const depth = commandWindow / 2;
+  for (let isid = 0; isid <= unitTasksMax / depth; isid++) sessions.push(await logIn(isid));
+  for (const one of sessions) {
+    for (let count = 0; count < depth; count++) announce(one, transferBytesMax / 512);
+    await one.ping();
+  }
+  const answers = sessions.flatMap(({ inbox }) => inbox);
+  const asked = answers.filter((pdu) => opcodeOf(pdu) === opcode.readyToTransfer);
+  const refused = answers.filter(({ header }) => header[3] === status.taskSetFull);
+  expect([asked.length * transferBytesMax, refused.length]).toEqual([unitBytesMax, depth]);
+  for (const one of sessions.slice(0, -1)) one.socket.destroy();
+  await until(async () => expect(await sessions.at(-1)?.write(0, 1)).toMatchObject(good));
 });

@@ -18,7 +18,7 @@ import {
 } from './pdu.ts';
 import { type BlockDevice, type Command, lun, transferBytesMax } from './scsi/command.ts';
 import { planCommand } from './scsi/commands.ts';
-import type { Initiator, LogicalUnit } from './scsi/logical-unit.ts';
+import { type Initiator, type LogicalUnit, unitTasksMax } from './scsi/logical-unit.ts';
 import { CheckCondition, ScsiError, type Sense, sense, status } from './scsi/sense.ts';
 import { Task, type TaskParts } from './task.ts';
 import type { Limits } from './text-keys.ts';
@@ -112,7 +112,7 @@ export class Session implements Initiator {
   private begin(request: Pdu): void {
     const task = new Task(request, this.taskParts);
     if (this.tasks.has(task.tag)) throw protocolFailure('used a task tag twice');
-    if (this.serving.size >= tasksMax) {
+    if (this.serving.size >= tasksMax || this.parts.unit.tasks >= unitTasksMax) {
       task.fail(new ScsiError(status.taskSetFull));
       return;
     }
@@ -140,22 +140,28 @@ export class Session implements Initiator {
   private async serve(task: Task, turn: Promise<unknown> | undefined): Promise<void> {
     const { device, unit } = this.parts;
     const { request, offeredBytes } = task;
-    if (turn !== undefined) await turn;
-    if (task.isEnded) return;
+    const entered: Gate[] = [];
+    let bytes = 0;
+    unit.tasks++;
     try {
+      if (turn !== undefined) await turn;
+      if (task.isEnded) return;
       const cdb = request.header.subarray(field.cdb);
       const context = { cdb, offeredBytes, device, unit, initiator: this };
       const command = planCommand(context, lunOf(request));
-      const bytes = (command.inBytes ?? 0) + (command.outBytes ?? 0);
-      if (!this.dataBytes.tryEnter(bytes)) await this.dataBytes.enter(bytes);
-      try {
-        await this.execute(task, command);
-      } finally {
-        this.dataBytes.leave(bytes);
+      bytes = (command.inBytes ?? 0) + (command.outBytes ?? 0);
+      // The session's own limit keeps one slow initiator from taking all of the unit's.
+      for (const gate of [this.dataBytes, unit.dataBytes]) {
+        if (!gate.tryEnter(bytes)) await gate.enter(bytes);
+        entered.push(gate);
       }
+      await this.execute(task, command);
     } catch (error) {
       if (!(error instanceof ScsiError)) throw error;
       task.fail(error);
+    } finally {
+      for (const gate of entered) gate.leave(bytes);
+      unit.tasks--;
     }
   }
 

@@ -20,13 +20,15 @@ export interface TargetSource {
   readonly serial: string;
   readonly sizeBytes: number;
   readonly readOnly: boolean;
+  /** Its attachment is multiattach. */
+  readonly isShared: boolean;
 }
 
 interface Volumes {
   credentials(
     volume: string,
     attachment: string,
-  ): Promise<Pick<AttachmentCredentials, 'exportName' | 'mode' | 'createdUs'>>;
+  ): Promise<Pick<AttachmentCredentials, 'exportName' | 'mode' | 'createdUs' | 'multiattach'>>;
   get(volume: string): Promise<Pick<VolumeInfo, 'sizeBytes' | 'sealed' | 'mirror'>>;
 }
 
@@ -63,7 +65,8 @@ export class TargetRows {
   /** Fails `missing` when the attachment or its volume is gone. */
   async describe(key: string): Promise<TargetSource> {
     const [volume = '', attachment = ''] = key.split('.');
-    const { exportName, mode, createdUs } = await this.volumes.credentials(volume, attachment);
+    const credentials = await this.volumes.credentials(volume, attachment);
+    const { exportName, mode, createdUs, multiattach } = credentials;
     const { sizeBytes, sealed, mirror } = await this.volumes.get(volume);
     // Windows takes 12 to 16 characters, and some initiators read a leading 0x as hexadecimal.
     const password = hash('sha512', `chap/${exportName}`, 'base64')
@@ -71,7 +74,8 @@ export class TargetRows {
       .slice(0, 16);
     const readOnly = mode === 'ro' || sealed || mirror === true;
     const serial = volume.replaceAll('-', '');
-    return { key, createdUs, exportName, password, serial, sizeBytes, readOnly };
+    const isShared = multiattach !== false;
+    return { key, createdUs, exportName, password, serial, sizeBytes, readOnly, isShared };
   }
 
   async has({ key, createdUs }: TargetSource): Promise<boolean> {

@@ -28,6 +28,9 @@ export interface TaskParts {
 /** The data that an R2T has asked for. */
 interface Burst extends PromiseWithResolvers<void> {
   readonly end: number;
+  /** The data is copied here, since short PDUs would each keep a whole chunk of input alive. */
+  readonly data: Buffer;
+  offset: number;
   dataSn: number;
 }
 
@@ -80,7 +83,8 @@ export class Task {
       header.writeUInt32BE(this.transfers++, field.dataSn);
       header.writeUInt32BE(received.length, field.bufferOffset);
       header.writeUInt32BE(end - received.length, field.count);
-      this.burst = { ...Promise.withResolvers(), end, dataSn: 0 };
+      const data = Buffer.allocUnsafe(end - received.length);
+      this.burst = { ...Promise.withResolvers(), end, data, offset: received.length, dataSn: 0 };
       const { promise } = this.burst;
       this.connection.send(header);
       await promise;
@@ -94,14 +98,16 @@ export class Task {
       burst !== undefined &&
       transferTagOf(dataOut) === this.transfers - 1 &&
       header.readUInt32BE(field.dataSn) === burst.dataSn++ &&
-      header.readUInt32BE(field.bufferOffset) === received.length &&
-      received.length + lengthOf(data) <= burst.end;
+      header.readUInt32BE(field.bufferOffset) === burst.offset &&
+      burst.offset + lengthOf(data) <= burst.end;
     if (!isNext) {
       this.refuse(new CheckCondition(sense.dataPhaseError));
       return;
     }
-    for (const piece of data) received.push(piece);
-    if (received.length < burst.end) return;
+    for (const piece of data)
+      burst.offset += piece.copy(burst.data, burst.offset - received.length);
+    if (burst.offset < burst.end) return;
+    received.push(burst.data);
     this.burst = undefined;
     burst.resolve();
   }

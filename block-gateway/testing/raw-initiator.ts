@@ -51,8 +51,8 @@ export async function startIscsiFixture() {
     isMember: () => false,
   });
   const { id } = await volumes.create({ name: 'disk', project: 'p', sizeBytes: 2 ** 26 });
-  const exportAs = async (attachment: string, mode: 'rw' | 'ro' = 'rw') => {
-    await volumes.attach({ volume: id, id: attachment, mode });
+  const exportAs = async (attachment: string, mode: 'rw' | 'ro' = 'rw', multiattach = false) => {
+    await volumes.attach({ volume: id, id: attachment, mode, multiattach });
     return { ...(await iscsi.ensure(id, attachment)), port };
   };
   return {

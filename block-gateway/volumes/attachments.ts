@@ -207,6 +207,7 @@ export class Attachments {
       tlsExportName: `${row.volume}.${row.id}.${this.tag('tls-export', row)}`,
       pskIdentity,
       pskKey: this.pskOf(pskIdentity).toString('hex'),
+      multiattach: row.multiattach,
     };
   }
 

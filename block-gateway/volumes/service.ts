@@ -169,6 +169,8 @@ export interface AttachmentCredentials extends Attachment {
   /** The identity and hexadecimal key for TLS-PSK, as QEMU's `tls-creds-psk` expects them. */
   readonly pskIdentity: string;
   readonly pskKey: string;
+  /** Unset for an attachment of releases to 0.5.0, which may write beside others. */
+  readonly multiattach?: boolean | undefined;
 }
 
 export interface AttachRequest {

@@ -100,7 +100,7 @@ export function compareAndWrite(context: CommandContext): Command {
   const { offset, length } = rangeWithin(device, addressAt(cdb, 2), blocks);
   refuseIf(offeredBytes !== 2 * length);
   const run = (data: readonly Buffer[]) =>
-    unit.changes.apply({ offset, length, isExclusive: true }, async () => {
+    unit.changes.apply({ offset, length }, async () => {
       const halves = new ByteQueue(data);
       await device.claim();
       compare(joined(await device.read(offset, length)), halves.take(length));
@@ -141,15 +141,19 @@ export function unmap(context: CommandContext): Command {
   checkWritable(context);
   refuseIf((cdb.readUInt8(1) & 1) !== 0);
   const outBytes = cdb.readUInt16BE(7);
-  const run = async (data: readonly Buffer[]) => {
-    const ranges = outBytes === 0 ? [] : unmappedRanges(device, joined(data));
-    const zero = (range: Range) =>
-      unit.changes.apply(range, () => device.zero(range.offset, range.length));
-    const changes = ranges.filter(({ length }) => length > 0).map(zero);
-    // No change may outlast the command, even if another one fails.
-    await Promise.allSettled(changes);
-    await Promise.all(changes);
-    return undefined;
+  const run = (data: readonly Buffer[]) => {
+    const listed = outBytes === 0 ? [] : unmappedRanges(device, joined(data));
+    const ranges = listed.filter(({ length }) => length > 0);
+    if (ranges.length === 0) return undefined;
+    // One change for all ranges, since each change is compared with all that have started.
+    const offset = Math.min(...ranges.map((range) => range.offset));
+    const end = Math.max(...ranges.map((range) => range.offset + range.length));
+    return unit.changes.apply({ offset, length: end - offset }, async () => {
+      const zeroed = ranges.map((range) => device.zero(range.offset, range.length));
+      // No range may outlast the command, even if another one fails.
+      await Promise.allSettled(zeroed);
+      await Promise.all(zeroed);
+    });
   };
   return { access: 'write', outBytes, run };
 }

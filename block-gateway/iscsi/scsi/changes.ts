@@ -1,27 +1,22 @@
-/** The changes of a volume that have started. An exclusive one overlaps no other in time. */
+/** The changes of a volume that have started. Those that overlap take effect in that order. */
 
 export interface Range {
   readonly offset: number;
   readonly length: number;
-  readonly isExclusive?: boolean;
 }
 
 export class Changes {
   private readonly started = new Map<Promise<unknown>, Range>();
-  private exclusives = 0;
 
-  /** `work` starts at once, unless it conflicts with an earlier change. */
+  /** `work` starts at once, unless it overlaps an earlier change that has not ended. */
   async apply(range: Range, work: () => Promise<void>): Promise<undefined> {
-    const exclusives = Number(range.isExclusive === true);
-    this.exclusives += exclusives;
-    const earlier = this.exclusives === 0 ? [] : this.conflictsOf(range);
+    const earlier = this.overlapping(range);
     const done = earlier.length === 0 ? work() : Promise.allSettled(earlier).then(work);
     this.started.set(done, range);
     try {
       await done;
     } finally {
       this.started.delete(done);
-      this.exclusives -= exclusives;
     }
   }
 
@@ -30,11 +25,10 @@ export class Changes {
     return Promise.allSettled(this.started.keys());
   }
 
-  private conflictsOf({ offset, length, isExclusive }: Range): Promise<unknown>[] {
-    const conflicts = (other: Range) =>
-      (isExclusive === true || other.isExclusive === true) &&
-      other.offset < offset + length &&
-      offset < other.offset + other.length;
-    return [...this.started].flatMap(([done, other]) => (conflicts(other) ? [done] : []));
+  private overlapping({ offset, length }: Range): Promise<unknown>[] {
+    const found: Promise<unknown>[] = [];
+    for (const [done, other] of this.started)
+      if (other.offset < offset + length && offset < other.offset + other.length) found.push(done);
+    return found;
   }
 }

@@ -1,7 +1,13 @@
-/** The state that all sessions of one volume share at this gateway. It ends with the last one. */
+/** The state that the sessions of one disk share at this gateway. It ends with the last one. */
+import { Gate } from '#common';
 import { Changes } from './changes.ts';
 import { Reservations } from './reservations.ts';
 import { type Sense, sense } from './sense.ts';
+
+/** Each may hold the data that arrived with its command. */
+export const unitTasksMax = 1024;
+/** The data that is being transferred. */
+export const unitBytesMax = 256 * 2 ** 20;
 
 export interface Initiator {
   /** Names its I_T nexus. */
@@ -17,6 +23,13 @@ export class LogicalUnit {
   readonly serial: string;
   readonly initiators = new Set<Initiator>();
   readonly changes = new Changes();
+  /** Also counts the aborted tasks whose work has not ended. */
+  tasks = 0;
+  readonly dataBytes = new Gate({
+    name: 'iSCSI disk data',
+    inFlightMax: unitBytesMax,
+    waitingMax: unitTasksMax,
+  });
   readonly reservations = new Reservations((nexus, attention) => {
     for (const one of this.initiators) if (one.nexus === nexus) one.notify(attention);
   });
