@@ -1,11 +1,17 @@
 /** Write-back for a mount's link, which resends what the gateway loses. */
-import { duplexPair } from 'node:stream';
+import * as fs from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { duplexPair, pipeline } from 'node:stream';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { systemNet as net, systemClock } from '#common';
 import { openExport } from '#common/mounts/link/gateway-connection';
 import { Link } from '#common/mounts/link/link';
+import { LinkDaemon } from '#common/mounts/link-daemon';
 import { command, errorNumber } from '#common/nbd/protocol';
 import { requestHeader } from '#common/nbd/request-header';
+import { withCode } from '#common/testing/failures';
+import { until } from '#common/testing/until';
 import { acceptRelay, openRelay } from '../routing/nbd-relay.ts';
 import { startVolumesFixture, type VolumesFixture } from '../testing/volumes-fixture.ts';
 
@@ -111,4 +117,41 @@ test('a link never resends over a later holder, even when that one has left', as
   await fixture.volumes.take({ volume, attachment: 'former' });
   former.resume();
   expect([await former.read(), await loseMemory()]).toEqual([errorNumber.io, 8]);
+});
+
+test('a link that has the only copy of a write is not stopped during an outage', async () => {
+  const sockets: Socket[] = [];
+  let isDown = false;
+  const route = createServer((socket) => {
+    sockets.push(socket);
+    if (isDown) socket.destroy();
+    else pipeline(socket, connect(fixture.port, '127.0.0.1'), socket, () => {});
+  });
+  await net.listen(route, { host: '127.0.0.1', port: 0 });
+  const uri = new URL((await exportAs('mount', {})).uri);
+  uri.port = String((route.address() as AddressInfo).port);
+  const clock = { ...systemClock, monotonicMs: () => 10 * systemClock.monotonicMs() };
+  const link = new LinkDaemon(fs.mkdtempSync(join(fixture.folder, 'link-')), clock);
+  try {
+    link.write('source', { uri: uri.href, readOnly: false });
+    await link.start();
+    const local = { ...net, connect: () => connect(link.socket) };
+    const dialing = { net: local, clock: systemClock, gateway: uri.host, greetingMs: 60_000 };
+    const { peer } = await openExport({ uri: uri.href }, dialing);
+    peer.send(requestHeader({ type: command.write, length: 512 }), Buffer.alloc(512, 7));
+    expect((await peer.take(16)).readUInt32BE(4)).toBe(0);
+    isDown = true;
+    for (const socket of [peer.socket, ...sockets]) socket.destroy();
+    await loseMemory();
+    for (let attempt = 0; attempt < 2; attempt++)
+      await expect(link.stop()).rejects.toEqual(withCode('mount-busy'));
+    isDown = false;
+    await until(() => !link.isRunning);
+    await link.stop();
+    expect(await loseMemory()).toBe(7);
+  } finally {
+    await link.stop({ force: true });
+    await link.remove();
+    route.close();
+  }
 });

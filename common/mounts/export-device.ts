@@ -21,7 +21,7 @@ import { isSameExport } from './export-address.ts';
 import { hasFailed } from './link/link.ts';
 import type { DeviceSource } from './link/link-files.ts';
 import { isUnwritten } from './link/unwritten.ts';
-import { LinkDaemon, unreachable } from './link-daemon.ts';
+import { LinkDaemon, unreachable, writesWait } from './link-daemon.ts';
 
 export type { DeviceSource };
 
@@ -168,10 +168,8 @@ export class ExportDevice {
     const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
     if (!force && !(await pollUntil(polling, () => this.loops.length === 0))) {
       const { path, whyWaiting } = this;
-      const message =
-        whyWaiting === undefined
-          ? `The file system on ${path} is still mounted elsewhere, as in a container. Unmount it there and repeat this command, or run sync and add --force`
-          : `The writes to ${path} wait, because ${whyWaiting}. Check pileus status, and then repeat this command. With --force they are lost`;
+      if (whyWaiting !== undefined) throw writesWait(`${path}`, whyWaiting);
+      const message = `The file system on ${path} is still mounted elsewhere, as in a container. Unmount it there and repeat this command, or run sync and add --force`;
       throw new Failure('busy', 'mount-busy', message);
     }
     await this.stop({ force });

@@ -8,7 +8,7 @@ import type { Clock } from '../clock.ts';
 import { Cgroup } from '../confinement/cgroups.ts';
 import { Failure } from '../failure.ts';
 import { startDaemon, stopDaemon } from '../system/daemon.ts';
-import { findProcess } from '../system/processes.ts';
+import { findProcess, signalProcess } from '../system/processes.ts';
 import { pollUntil } from '../time/poll.ts';
 import { LinkFiles } from './link/link-files.ts';
 
@@ -65,10 +65,23 @@ export class LinkDaemon extends LinkFiles {
     throw new Failure('denied', 'export-revoked', message);
   }
 
-  /** Without `force`, the gateway learns that its client has stopped. */
+  /**
+   * Without `force`, the gateway learns that its client has stopped, and the call fails while the
+   * link cannot store its unflushed writes. The link then keeps trying, and exits when it has.
+   */
   async stop({ force = false } = {}): Promise<void> {
-    const grace = force ? {} : { graceMs: stopMs };
-    await stopDaemon(this.pid, { clock: this.clock, ...grace, killMs: stopMs });
+    if (!force) await this.leave();
+    await stopDaemon(this.pid, { clock: this.clock, killMs: stopMs });
+  }
+
+  private async leave(): Promise<void> {
+    signalProcess(this.pid, 'SIGTERM');
+    const polling = { clock: this.clock, everyMs: 10, limitMs: stopMs };
+    while (!(await pollUntil(polling, () => !this.isRunning))) {
+      const { problem, status } = this;
+      if (status?.keepsWrites !== true) return;
+      if (problem !== undefined) throw writesWait('the volume', problem);
+    }
   }
 
   /** Follows `stop`, once the other processes of its cgroup have ended. The folder stays. */
@@ -83,4 +96,11 @@ export const unreachable = (cause: string) =>
     'unreachable',
     'export-unreachable',
     `The volume could not be opened: ${cause}. Check the export and pileus status`,
+  );
+
+export const writesWait = (device: string, cause: string) =>
+  new Failure(
+    'busy',
+    'mount-busy',
+    `The writes to ${device} wait, because ${cause}. Check pileus status, and then repeat this command. With --force they are lost`,
   );

@@ -53,7 +53,7 @@ process.on('SIGUSR2', () => {
 });
 if (!(await link.open())) process.exit(1);
 const running = link.run();
-process.once('SIGTERM', () => {
+process.on('SIGTERM', () => {
   link.close();
   void running.then(() => process.exit(0));
 });

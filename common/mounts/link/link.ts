@@ -29,6 +29,8 @@ export interface LinkStatus {
   readonly detail: string;
   /** At the last connection. 0 before the first. */
   readonly sizeBytes: number;
+  /** It may have the only copy of a write: with write-back, until it has closed and flushed. */
+  readonly keepsWrites?: boolean;
 }
 
 /** All requests fail, for good. */
@@ -123,7 +125,9 @@ export class Link {
   private continueClosing(): void {
     if (!this.isClosed) return;
     this.outbox.flush();
-    if (this.hasEnded && this.connection !== undefined) disconnect(this.connection);
+    if (!this.hasEnded) return;
+    this.report({ keepsWrites: false });
+    if (this.connection !== undefined) disconnect(this.connection);
   }
 
   private async connect(greetingMs: number): Promise<Outcome> {
@@ -179,7 +183,8 @@ export class Link {
     this.suspect = '';
     this.refused.clear();
     this.outbox.connect({ isWriteBack, send: ({ header, data }) => peer.send(header, ...data) });
-    this.report({ condition: 'connected', detail: gateway, sizeBytes });
+    const keepsWrites = isWriteBack || this.outbox.keptBytes > 0;
+    this.report({ condition: 'connected', detail: gateway, sizeBytes, keepsWrites });
     this.continueClosing();
   }
 
