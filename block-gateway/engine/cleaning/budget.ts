@@ -1,6 +1,6 @@
 /**
  * What the cleaner may still rewrite: one byte for each that the guest has written at random.
- * Sequential writes earn nothing, because they leave neither fragments nor half-dead segments.
+ * Other writes leave no fragments. They pay only for emptying the segments that they half kill.
  */
 import type { PendingSegment } from '../pending-segment.ts';
 
@@ -23,6 +23,8 @@ export function scatteredBytesOf(written: Written, previousEnd: number | undefin
 export class Budget {
   /** Negative after cleaning that could not wait. */
   bytes: number;
+  /** For emptying alone. It never exceeds the dead data, so a fill earns nothing. */
+  private emptyingBytes = 0;
   private liveBytes: number;
 
   constructor(bytes: number, liveBytes: number) {
@@ -30,8 +32,24 @@ export class Budget {
     this.liveBytes = liveBytes;
   }
 
+  get totalBytes(): number {
+    return this.bytes + this.emptyingBytes;
+  }
+
+  noteWritten(bytes: number, scatteredBytes: number): void {
+    this.bytes += scatteredBytes;
+    this.emptyingBytes += bytes - scatteredBytes;
+  }
+
+  spend(bytes: number, isEmptying: boolean): void {
+    const own = isEmptying ? Math.min(bytes, this.emptyingBytes) : 0;
+    this.emptyingBytes -= own;
+    this.bytes -= bytes - own;
+  }
+
   /** Less live data means a trim, which asks for its space to be freed. */
-  noteLive(liveBytes: number): void {
+  noteCensus(liveBytes: number, deadBytes: number): void {
+    this.emptyingBytes = Math.min(this.emptyingBytes, deadBytes);
     const earned = trimFactor * Math.max(0, this.liveBytes - liveBytes);
     this.bytes = Math.min(this.bytes + earned, savingsMax * liveBytes);
     this.liveBytes = liveBytes;

@@ -108,6 +108,26 @@ test.each([
   expect((await aged.scan()).wrong).toEqual([]);
 });
 
+test.each(['no snapshot', 'a snapshot', 'a snapshot and a move'])(
+  'long writes that leave segments half dead get their space back, after %s',
+  async (after) => {
+    const aged = await AgedVolume.filled(pages);
+    const pin =
+      after === 'no snapshot' ? undefined : await aged.settled(aged.volume.pin(snapshot('s')));
+    let done = 0;
+    await aged.overwrite(pages / 2, () => 64 * Math.floor(done / 32) + (done++ % 32));
+    await aged.idle(60);
+    if (after === 'a snapshot and a move') {
+      await aged.settled(aged.volume.handOver());
+      await aged.reopen();
+    }
+    if (pin !== undefined) await aged.settled(aged.volume.releasePin(pin));
+    await aged.idle(60);
+    expect(aged.space).toBeLessThan(1.3);
+    expect((await aged.scan()).wrong).toEqual([]);
+  },
+);
+
 test('a few overwrites are left alone, until their range has been read in order often', async () => {
   const aged = await AgedVolume.filled(pages);
   for (const at of [260, 280, 300]) await aged.write(at);

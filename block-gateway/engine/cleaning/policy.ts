@@ -151,13 +151,13 @@ export class CleaningPolicy {
 
   /** What is left of the budget, for the next holder. */
   get budgetBytes(): number | undefined {
-    return this.budget && Math.max(0, Math.floor(this.budget.bytes));
+    return this.budget && Math.max(0, Math.floor(this.budget.totalBytes));
   }
 
   /** Records stored data of the guest. */
   noteWritten(bytes: number, scatteredBytes: number): void {
     const { budget } = this;
-    if (budget !== undefined) budget.bytes += scatteredBytes;
+    budget?.noteWritten(bytes, scatteredBytes);
     const debt = this.due.busy + scatteredBytes / (this.quietDead + lapWrites);
     this.due.busy = budget?.hasSurplus === true ? Math.min(debt, this.lapDebtMax) : 0;
     if (this.agedBytes !== undefined) this.agedBytes += scatteredBytes;
@@ -213,15 +213,11 @@ export class CleaningPolicy {
 
   next(census: Census): Task {
     const { guest, context } = this.options;
-    // Each dead byte was overwritten once.
-    this.budget ??= new Budget(census.exclusive.deadBytes, this.liveBytes);
-    const { budget } = this;
-    budget.noteLive(this.liveBytes);
+    const budget = this.budgetAt(census);
     const paid = (task: Task) => {
-      budget.bytes -= Math.min(bytesOf(task), this.segmentBytes);
+      budget.spend(Math.min(bytesOf(task), this.segmentBytes), task.kind === 'empty');
       return task;
     };
-    const canPay = budget.bytes >= this.segmentBytes;
     this.beginLaps(census);
     const urgent = this.emptiest(census, busyDead);
     if (urgent !== undefined) return paid(urgent);
@@ -229,7 +225,7 @@ export class CleaningPolicy {
     const { due, mayOrder } = this;
     const isBusyDue = due.busy >= this.segmentBytes;
     if (mayOrder && isBusyDue) return paid(this.advance('busy', this.rule(worthBytes.busy)));
-    const isQuietDue = due.quiet > 0 && canPay;
+    const isQuietDue = due.quiet > 0 && budget.bytes >= this.segmentBytes;
     if (mayOrder && guest.isQuiet && isQuietDue)
       return paid(this.advance('quiet', this.rule(worthBytes.quiet)));
     if (mayOrder && guest.scanned.size > 0) return this.forScans();
@@ -243,8 +239,19 @@ export class CleaningPolicy {
     const isOrderDue = isLapDue || guest.scanned.size > 0;
     if (isOrderDue && !context.storeSpace.wasFullLately) return { kind: 'later' };
     const rest = this.emptiest(census, 0);
+    const canPay = budget.totalBytes >= this.segmentBytes;
     if (rest === undefined || !(canPay || isCheap(rest))) return { kind: 'none' };
     return guest.isQuiet && !guest.isScanning ? paid(rest) : { kind: 'later' };
+  }
+
+  private budgetAt({ exclusive, shared }: Census): Budget {
+    if (this.budget === undefined) {
+      // Each dead byte was overwritten once.
+      this.budget = new Budget(exclusive.deadBytes, this.liveBytes);
+      this.budget.noteWritten(shared.deadBytes, 0);
+    }
+    this.budget.noteCensus(this.liveBytes, exclusive.deadBytes + shared.deadBytes);
+    return this.budget;
   }
 
   private beginLaps({ exclusive }: Census): void {
