@@ -97,15 +97,9 @@ export interface FencedBlobs {
   exists(id: string, fence?: Fence): Promise<boolean>;
   /**
    * One round trip. Records are numbered from 0. After a failure the writer may only repeat that
-   * record. With `frees`, a full device accepts the record from its reserve.
+   * record. A full device accepts records from a part of its reserve.
    */
-  append(
-    journal: string,
-    index: number,
-    record: Buffer,
-    fence: Fence,
-    frees?: boolean,
-  ): Promise<void>;
+  append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void>;
   /** The gapless prefix, with every acknowledged record and possibly an unacknowledged one. */
   readJournal(journal: string, fence: Fence): Promise<Buffer[]>;
   /** The blob IDs of that prefix, for garbage collection. */

@@ -188,6 +188,8 @@ export interface BlobWriteOptions {
   /** The expected length, used to choose the storage. `openBlob` fails if it does not fit. */
   readonly lengthHint?: number;
   readonly frees?: boolean;
+  /** A record of a volume's journal, which a full device accepts from a part of its reserve. */
+  readonly isJournal?: boolean;
 }
 
 /** A streamed blob. It is invisible until `commit`, and complete on disk once that returns. */

@@ -157,7 +157,6 @@ export class Closer {
     for (const part of [uploader, flusher, freer, backlog, checkpointer]) await part.idle();
     const { buffers, cache, sharedSegments } = context;
     sharedSegments.closed(volumeId, epoch);
-    flusher.release();
     queue.release();
     for (const segment of state.segments.all()) buffers.forget(segment);
     state.segments.clear((cacheId) => cache.drop(cacheId));

@@ -14,7 +14,6 @@ import type { SegmentCipher } from './segment-cipher.ts';
 import { viewsOf } from './segments/segment-buffer.ts';
 import type { SegmentListener } from './segments/segment-queue.ts';
 import { hasLongData } from './segments/short-segments.ts';
-import { isDeviceFull } from './segments/store-space.ts';
 import type { UploaderOptions } from './segments/uploader.ts';
 import { sectorBytes } from './units.ts';
 
@@ -22,8 +21,6 @@ export interface FlusherOptions extends UploaderOptions {
   readonly cipher: SegmentCipher | undefined;
 }
 
-/** The journals of a thread's volumes may take this much from the reserve of full devices. */
-const reserveSegmentsMax = 8;
 const arrivalWaitMsMax = 3;
 
 export class Flusher implements SegmentListener {
@@ -207,35 +204,16 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  /** On a full cluster a guest must still flush, or it could not delete files and trim. */
-  private async replicate(pending: PendingSegment, batch: Batch): Promise<void> {
-    const { blobs, log, storeSpace, settings } = this.options.context;
+  private async replicate({ segment }: PendingSegment, batch: Batch): Promise<void> {
+    const { blobs, log } = this.options.context;
     const { volumeId, epoch, index } = batch;
-    const record = encodeJournalRecord(batch);
-    const append = (frees: boolean) =>
-      blobs.fenced.append(pending.segment.blobId, index, record, { scope: volumeId, epoch }, frees);
     try {
-      await append(false).catch((error: unknown) => {
-        const leftBytes = reserveSegmentsMax * settings.segmentBytes - storeSpace.journalBytes;
-        if (!isDeviceFull(error) || record.length > leftBytes) throw error;
-        storeSpace.journalBytes += record.length;
-        pending.reserveBytes += record.length;
-        return append(true);
-      });
+      const fence = { scope: volumeId, epoch };
+      await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);
     } catch (error) {
       log.warn({ err: error, volumeId }, 'could not replicate the write log');
       throw error;
     }
-  }
-
-  /** Call when the volume has ended. Its next open journals nothing until these are stored. */
-  release(): void {
-    for (const pending of this.options.queue.unstored) this.repay(pending);
-  }
-
-  private repay(pending: PendingSegment): void {
-    this.options.context.storeSpace.journalBytes -= pending.reserveBytes;
-    pending.reserveBytes = 0;
   }
 
   onStored(pending: PendingSegment): void {
@@ -252,7 +230,6 @@ export class Flusher implements SegmentListener {
     const count = pending.logBatches;
     if (count === 0) return;
     pending.logBatches = 0;
-    this.repay(pending);
     const { number, blobId } = pending.segment;
     context.blobs.fenced.trim(blobId, count).catch((error: unknown) => {
       if (!isFailure(error) || error.kind === 'bug') throw error;

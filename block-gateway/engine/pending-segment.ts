@@ -57,8 +57,6 @@ export class PendingSegment {
   logBatches = 0;
   loggedEntries = 0;
   loggedBytes = 0;
-  /** Its journal's part of `StoreSpace.journalBytes`. */
-  reserveBytes = 0;
   /** A batch failed. Later ones would follow a gap, so only the upload makes it durable. */
   isLogBroken = false;
   /** A batch is being written, so the journal must not be deleted. */

@@ -25,7 +25,6 @@ const settings = {
   ...smallSettings,
   segmentBuffersMax: 12,
   volumeSegmentsMax: 12,
-
   checkpointSegments: 64,
 };
 const storeFull = { kind: 'busy', code: 'store-full' };
@@ -73,9 +72,9 @@ class Cloud {
   async start(): Promise<this> {
     const life = { isAlive: true };
     this.life = life;
-    const admit = async (bytes: number, frees = false) => {
+    const admit = async (bytes: number, reserveShare = 0) => {
       if (!life.isAlive) await new Promise(() => {});
-      if (bytes >= this.freeBytes + (frees ? this.reserveBytes : 0))
+      if (bytes >= this.freeBytes + reserveShare * this.reserveBytes)
         throw new Failure('busy', 'device-full', 'The device has no room for more');
     };
     const { blobs: inner, tables } = this.store;
@@ -83,17 +82,19 @@ class Cloud {
       ...inner,
       fenced: {
         ...inner.fenced,
-        append: (...call) =>
-          admit(call[2].length, call[4]).then(() => inner.fenced.append(...call)),
+        append: (...call) => admit(call[2].length, 1 / 4).then(() => inner.fenced.append(...call)),
       },
       put: async (chunks, options) => {
-        await admit(Buffer.concat(chunks).length, options?.frees).catch((error: unknown) => {
-          options?.onReleased?.('free');
-          throw error;
-        });
+        await admit(Buffer.concat(chunks).length, options?.frees ? 1 : 0).catch(
+          (error: unknown) => {
+            options?.onReleased?.('free');
+            throw error;
+          },
+        );
         return await inner.put(chunks, options);
       },
-      open: (options) => admit(options?.lengthHint ?? 0, options?.frees).then(() => inner.open()),
+      open: (options) =>
+        admit(options?.lengthHint ?? 0, options?.frees ? 1 : 0).then(() => inner.open()),
     };
     const { clock, random, disk, memory } = this;
     this.volumes = await createVolumes({
@@ -186,7 +187,7 @@ const kinds: Record<string, (cloud: Cloud) => Promise<string>> = {
   cloned: async (cloud) => cloud.stored(64, { from: { volume: await cloud.stored(80) } }),
 };
 
-describe.each(Object.entries(kinds))('a %s volume on a full cluster', (kind, make) => {
+describe.each(Object.entries(kinds))('a %s volume on a full cluster', (_kind, make) => {
   it('frees trimmed space, closes and opens', async () => {
     const cloud = await new Cloud().start();
     const id = await make(cloud);
@@ -216,8 +217,7 @@ describe.each(Object.entries(kinds))('a %s volume on a full cluster', (kind, mak
     await cloud.visit(id);
   });
 
-  // On a full cluster, FLUSH fails for a replicated volume, so a power loss would lose data.
-  const ends = kind === 'replicated' ? (['kill'] as const) : (['stop', 'kill', 'power'] as const);
+  const ends = ['stop', 'kill', 'power'] as const;
   it.each(ends)('is read with its unstored writes after a %s, and then trimmed', async (how) => {
     const cloud = await new Cloud().start();
     const id = await make(cloud);
@@ -285,7 +285,7 @@ it('uploads recovered writes automatically when there is space again', async () 
   await cloud.visit(id);
 });
 
-it('lets journals take eight segments from the reserve, and again once those are stored', async () => {
+it('flushes until the journals have used their part of the reserve, and again once stored', async () => {
   const cloud = await new Cloud().start();
   await cloud.visit(await cloud.stored(8), async (disk) => {
     for (const first of [8, 64]) {

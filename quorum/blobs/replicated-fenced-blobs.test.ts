@@ -26,6 +26,13 @@ function start() {
   };
 }
 
+it('a journal leaves three quarters of the reserve of full devices', async () => {
+  const { world, append } = start();
+  for (const { memory } of world.devices) memory.setState('full', 8000);
+  await append(0, 'a'.repeat(1500));
+  await expect(append(1, 'b'.repeat(1500))).rejects.toThrow(withCode('device-full'));
+});
+
 describe('looking up a fenced blob', () => {
   it.each(['down', 'hanging'] as const)('ignores a machine that is %s', async (fault) => {
     const { world, blobs } = start();

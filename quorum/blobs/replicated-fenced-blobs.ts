@@ -37,13 +37,7 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     return false;
   }
 
-  append(
-    journal: string,
-    index: number,
-    record: Buffer,
-    fence: Fence,
-    frees = false,
-  ): Promise<void> {
+  append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void> {
     const { core } = this;
     return core.epochs.within(async () => {
       const { placement } = core;
@@ -52,7 +46,7 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
       const key = recordKey(journalKey, index);
       const replicas = core.primariesOf(key.hash);
       const quorum = new Quorum<Replica>(replicas.length);
-      const [chunks, options] = [[record], frees ? { fence, frees } : { fence }];
+      const [chunks, options] = [[record], { fence, isJournal: true }];
       const send = (replica: Replica) => {
         const put = () =>
           replica.call('blob', record.length, (device) => device.putBlob(key, chunks, options));

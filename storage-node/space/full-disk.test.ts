@@ -11,7 +11,7 @@ import {
   VirtualClock,
 } from '#common';
 import { withCode } from '#common/testing/failures';
-import type { BlobKey } from '#wire';
+import type { BlobKey, BlobWriteOptions } from '#wire';
 import { MemoryIndex } from '../index/memory-index.ts';
 import { type StorageNodeSettings, storageNodeSettings } from '../settings.ts';
 import type { DeviceStore } from '../store/device-store.ts';
@@ -250,6 +250,27 @@ async function countAccepted(write: () => Promise<unknown>): Promise<number> {
     return count;
   }
 }
+
+test('the journals of all stores leave a trim the room to store their data', async () => {
+  const machine = new Machine();
+  const reserveBytes = 8192 * kib;
+  const stores = [
+    await machine.open('/a', { reserveBytes }),
+    await machine.open('/b', { reserveBytes }),
+  ];
+  onTestFinished(async () => void (await Promise.all(stores.map((store) => store.close()))));
+  await machine.fill(reserveBytes);
+  await Promise.all(stores.map((store) => store.status()));
+  let count = 0;
+  const replicated = (options: BlobWriteOptions) => async () => {
+    for (const store of stores)
+      await store.putBlob(blobOf(count++), [Buffer.alloc(100 * kib)], options);
+  };
+  expect(await countAccepted(replicated({}))).toBe(0);
+  const records = await countAccepted(replicated({ isJournal: true }));
+  expect(records).toBeGreaterThan(7);
+  expect(await countAccepted(replicated({ frees: true }))).toBeGreaterThan(records);
+});
 
 test('segments use the space that another store has freed, which is then not spent again', async () => {
   const { first, second, putBlob, deleteFiles } = await storesWithoutReserve();

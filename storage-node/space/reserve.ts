@@ -4,6 +4,8 @@ import type { BlobWriteOptions, RowWrite } from '#wire';
 /** The reserve that each class must leave, so that it cannot starve one that frees more space. */
 const floors = {
   data: 1,
+  /** A flush, which a guest needs to delete files. A trim must then store the same data again. */
+  journal: 3 / 4,
   /** A row that replaces one of similar size. Compaction reclaims the old record. */
   replacement: 1 / 2,
   /** A blob marked `frees`, such as the checkpoint after a trim. */
@@ -37,7 +39,8 @@ export function classOfRow(write: RowWrite, presentBytes: number | undefined): W
 }
 
 export function classOfBlob(options: BlobWriteOptions): WriteClass {
-  return options.frees === true ? 'freeing-blob' : 'data';
+  if (options.frees === true) return 'freeing-blob';
+  return options.isJournal === true ? 'journal' : 'data';
 }
 
 export const isFreeing = (writeClass: WriteClass): writeClass is FreeingClass =>

@@ -91,9 +91,10 @@ it('carries `frees` with rows and blobs, and `heldSinceUs` with rows', () => {
     acceptRow: { frees: true, heldSinceUs: write.heldSinceUs },
   });
   expect(framesOf(row).map(({ content }) => readRowWrite(content))).toEqual([write]);
-  const opening = { key: { id: 'a'.repeat(32), hash: 1 }, options: { frees: true } };
+  const options = { frees: true, isJournal: true };
+  const opening = { key: { id: 'a'.repeat(32), hash: 1 }, options };
   const blob = encoded((to) => writeOpening(to, frameKind.openBlob, opening));
-  expect(decodedByProto(blob)).toMatchObject({ openBlob: { frees: true } });
+  expect(decodedByProto(blob)).toMatchObject({ openBlob: options });
   expect(framesOf(blob).map(({ content }) => readOpening(content))).toEqual([opening]);
 });
 

@@ -362,12 +362,13 @@ export interface BlobOpening {
 }
 
 export function writeOpening(to: Encoder, field: number, opening: BlobOpening): void {
-  const { fence, lengthHint, frees } = opening.options;
+  const { fence, lengthHint, frees, isJournal } = opening.options;
   const start = to.begin(field);
   writeBlobKey(to, 1, opening.key);
   if (fence !== undefined) writeFence(to, 2, fence);
   if (lengthHint !== undefined) to.uint(3, lengthHint);
   to.bool(4, frees === true);
+  to.bool(5, isJournal === true);
   to.end(start);
 }
 
@@ -375,12 +376,13 @@ export function readOpening(from: Decoder): BlobOpening {
   let key: BlobKey | undefined;
   let fence: Fence | undefined;
   let lengthHint: number | undefined;
-  let frees = false;
+  let [frees, isJournal] = [false, false];
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readBlobKey(from.message());
     else if (field === 2) fence = readFence(from.message());
     else if (field === 3) lengthHint = from.uint();
     else if (field === 4) frees = from.bool();
+    else if (field === 5) isJournal = from.bool();
     else from.skip();
   }
   if (key === undefined) throw badMessage('a blob without key');
@@ -388,6 +390,7 @@ export function readOpening(from: Decoder): BlobOpening {
     ...(fence === undefined ? {} : { fence }),
     ...(lengthHint === undefined ? {} : { lengthHint }),
     ...(frees ? { frees } : {}),
+    ...(isJournal ? { isJournal } : {}),
   };
   return { key, options };
 }

@@ -16,8 +16,6 @@ export class StoreSpace {
   private refused: { readonly sinceMs: number; lastMs: number } | undefined;
   private lastFullMs = Number.NEGATIVE_INFINITY;
   private isBorrowed = false;
-  /** What the journals of open volumes have taken from the devices' reserve. */
-  journalBytes = 0;
 
   constructor(clock: Clock, retryMs: number) {
     this.clock = clock;

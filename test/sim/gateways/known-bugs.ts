@@ -5,8 +5,8 @@ const planted: readonly Bug[] = [
   {
     name: 'a flush is acknowledged before its journal record is stored',
     file: 'block-gateway/engine/flusher.ts',
-    from: 'await append(false).catch(',
-    to: 'append(false).catch(() => {}).catch(',
+    from: 'await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);',
+    to: 'blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence).catch(() => {});',
   },
   {
     name: 'a flush joins a round that began before its write',
