@@ -87,7 +87,7 @@ export class Writer {
     };
     const commit = (): boolean => {
       assert(open.onRevoked === revoked, 'only a reservation that is still held is committed');
-      // A FLUSH may have used up the log file meanwhile.
+      // A FLUSH may have used up the journal meanwhile.
       if (!mayCommit() || !open.fits(length)) return false;
       cancel();
       this.append(open, start, sectors, dataEntry);

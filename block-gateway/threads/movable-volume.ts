@@ -9,7 +9,7 @@
  * opens it if the target cannot.
  *
  * Invariant: between steps 4 and 5 the cluster has every acknowledged write. At any other time
- * they are in one thread's shared memory and log files, where the next process finds them.
+ * they are in one thread's shared memory, where the next process finds them.
  */
 
 import { type Failure, Gate, isFailure, retry, unlessLate } from '#common';

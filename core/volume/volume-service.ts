@@ -36,7 +36,6 @@ export interface BlockStorage {
   readonly forServers: ServerVolumes;
   forOperator(parts: OperatorParts): OperatorVolumes;
   readonly recovery: VolumeRecovery;
-  /** A one-time step. */
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
   readonly keptData: KeptData;

@@ -42,7 +42,6 @@ export interface VolumeStatistics {
   /** What deleted volumes keep for this clone, and how much of that the quota counts. */
   readonly deleted_parent_bytes: number;
   readonly extra_quota_gib: number;
-  readonly durability: 'local' | 'replicated';
   /** Null unless the volume's type has a retention period. */
   readonly restorable_since: string | null;
   readonly mirror: { readonly region: string; readonly lag_seconds: number | null } | null;

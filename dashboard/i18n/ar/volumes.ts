@@ -32,12 +32,6 @@ export const volumes: PageWords['volumes'] = {
     gibs === 0
       ? 'محفوظة لهذه النسخة ضمن حجمها'
       : `محفوظة لهذه النسخة؛ تُحتسب ${gibs} GiB إضافية من الحصة`,
-  durability: 'المتانة',
-  durabilities: { local: 'محلية', replicated: 'متماثلة' },
-  durabilityWhy: {
-    local: 'ينتظر التفريغ قرصًا واحدًا، ثم تلحقه النسخ المتماثلة',
-    replicated: 'ينتظر التفريغ أغلبية النسخ المتماثلة',
-  },
   mirrorLag: 'تأخر المرآة',
   clients: 'العملاء',
   connectedClients: 'العملاء المتصلون',

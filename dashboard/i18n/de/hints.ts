@@ -83,7 +83,7 @@ export const hints: PageWords['hints'] = {
   stackName: 'Buchstaben, Ziffern, Binde- und Unterstriche.',
   template: 'Beschreibt die Ressourcen im Format von Heat.',
   month: 'Monate beginnen um 00:00 UTC.',
-  volumeType: 'Bestimmt Verschlüsselung, Dauerhaftigkeit und Grenzen.',
+  volumeType: 'Bestimmt Verschlüsselung und Grenzen.',
   extend: 'Vergrößern Sie danach das Dateisystem darauf.',
   attachTo: 'Das Volume erscheint dort als weitere Platte.',
   exportName: 'Meist der des Hosts, damit Sie ihn einzeln widerrufen können.',

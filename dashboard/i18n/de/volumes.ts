@@ -32,12 +32,6 @@ export const volumes: PageWords['volumes'] = {
     gibs === 0
       ? 'Für diesen Klon aufbewahrt, innerhalb seiner Größe'
       : `Für diesen Klon aufbewahrt; ${gibs} GiB zählen zusätzlich zum Kontingent`,
-  durability: 'Dauerhaftigkeit',
-  durabilities: { local: 'Lokal', replicated: 'Repliziert' },
-  durabilityWhy: {
-    local: 'Ein Flush wartet auf eine Platte; die Replikate folgen',
-    replicated: 'Ein Flush wartet auf die Mehrheit der Replikate',
-  },
   mirrorLag: 'Rückstand des Spiegels',
   clients: 'Clients',
   connectedClients: 'Verbundene Clients',

@@ -79,7 +79,7 @@ export const hints = {
   stackName: 'Letters, digits, hyphens and underscores.',
   template: 'Describes the resources, in Heat’s format.',
   month: 'Months begin at 00:00 UTC.',
-  volumeType: 'Decides about encryption, durability and limits.',
+  volumeType: 'Decides about encryption and limits.',
   extend: 'Afterwards, grow the file system on it.',
   attachTo: 'The volume appears there as a further disk.',
   exportName: 'Usually that of the host, so that you can revoke it alone.',

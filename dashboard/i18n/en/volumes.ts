@@ -30,12 +30,6 @@ export const volumes = {
     gibs === 0
       ? 'Kept for this clone, within its size'
       : `Kept for this clone; ${gibs} GiB more count against the quota`,
-  durability: 'Durability',
-  durabilities: { local: 'Local', replicated: 'Replicated' },
-  durabilityWhy: {
-    local: 'A flush waits for one disk; replicas follow',
-    replicated: 'A flush waits for a majority of the replicas',
-  },
   mirrorLag: 'Mirror lag',
   clients: 'Clients',
   connectedClients: 'Connected clients',

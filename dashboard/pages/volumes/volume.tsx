@@ -98,13 +98,6 @@ const Tiles = ({ volume, figures }: TilesProps) => (
         <small>{p.volumes.deletedParentsWhy(figures.extra_quota_gib)}</small>
       </Tile>
     )}
-    <Tile
-      label={p.volumes.durability}
-      icon="shield"
-      value={figures && p.volumes.durabilities[figures.durability]}
-    >
-      {figures && <small>{p.volumes.durabilityWhy[figures.durability]}</small>}
-    </Tile>
     {figures?.mirror && (
       <Tile label={p.volumes.mirrorLag} icon="public" value={lagText(figures.mirror.lag_seconds)}>
         <small>{figures.mirror.region}</small>

@@ -134,11 +134,6 @@ function columnsOf(
     { ...used, kind: 'number' },
     { ...stored, kind: 'number' },
     { ...snapshotSpace, kind: 'number' },
-    column(
-      p.volumes.durability,
-      (of) => of.durability,
-      (of) => p.volumes.durabilities[of.durability],
-    ),
     rows.some((row) => row.replication_status !== null) &&
       column(
         p.volumes.mirrorLag,

@@ -1,6 +1,6 @@
 /**
- * A removed member cannot upload its write log, which holds the latest flushed writes of its
- * volumes with durability `local`.
+ * A removed member cannot upload the write log that a release up to 0.7 keeps on its disk, with the
+ * latest flushed writes of its volumes with durability `local`.
  */
 import type { VolumesOfGateway } from '#block-gateway';
 import { Failure } from '#common';
@@ -31,7 +31,7 @@ export function refuseRemovalWithLocalVolumes(
     if (stateIn(peers.verdict(), name) === 'down') return;
     const volume = await peers.of<RemovalCalls>(name, service).closeLocalVolumes();
     if (volume === undefined) return;
-    const message = `Member ${name} has the only copy of recent writes to volume ${volume}. Detach the volume, or run \`pileus volume set ${volume} --durability replicated\``;
+    const message = `Member ${name} has the only copy of recent writes to volume ${volume}. Upgrade that member, or detach the volume. If the storage is full, free space first`;
     throw new Failure('conflict', 'node-needed', message);
   });
 }

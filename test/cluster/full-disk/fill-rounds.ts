@@ -49,7 +49,7 @@ export async function fillRounds({ diskBytes, workers, rounds, report }: FillOpt
     for (const { status, body } of await bucket.fill(mixedSize))
       expect(`${status} ${body}`).toMatch(/^507 .*XMinioStorageFull.*The storage is full/s);
     const [keptBytes, objectBytes] = [await keptBytesOf(cloud), bucket.liveBytes];
-    // The rest is the ballast, the write log of the volume, and what compaction leaves.
+    // The rest is the ballast, and what compaction leaves.
     expect(keptBytes / usableBytes).toBeGreaterThan(0.6);
     if (round === 0) await expectSwiftRefusal(cloud);
     if (round % 3 === 0) await disk.fill();
