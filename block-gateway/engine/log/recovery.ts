@@ -29,6 +29,7 @@ import {
   readOnlyVolume,
 } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
+import { deletePart } from '../map/checkpoint-parts.ts';
 import { dropState, headersAtOnce, ManifestLoader, sequence } from '../map/manifest-loader.ts';
 import type { RecoveredSegment } from '../pending-segment.ts';
 import { listPins } from '../points/pin-rows.ts';
@@ -460,7 +461,7 @@ class Recovery {
     for (let part = 0; ; part++) {
       const id = checkpointBlobId(before.id, stray, part);
       if (!(await context.blobs.fenced.exists(id))) return;
-      await context.blobs.delete(id);
+      await deletePart(context.blobs, id);
     }
   }
 }

@@ -128,7 +128,10 @@ const partsOf = (own: string, { checkpoint }: Manifest): string[] =>
 async function repairIfHalfLost(blobs: Blobs, id: string, probe: ProbeBlob): Promise<boolean> {
   if (blobs.isSingleCopy !== true) return false;
   const copies = await Promise.all([id, spareBlobId(id)].map(probe));
-  const isDamaged = copies.some(({ state, isFound }) => state === 'lost' && isFound);
+  // A spare copy may be absent: earlier releases wrote none, and a deletion removes it first.
+  const isDamaged = copies.some(
+    ({ state, isFound }, at) => state === 'lost' && (isFound || at === 0),
+  );
   if (!isDamaged || !copies.some(({ state }) => state === 'intact')) return false;
   await repairPart(blobs, id);
   return true;
