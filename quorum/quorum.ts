@@ -126,6 +126,18 @@ export class Quorum<T> {
 const isOfFullDevice = ({ error }: ReplicaFailure): boolean =>
   error instanceof Failure && error.code === 'device-full';
 
+/** Whether the remaining replies decide if a failed write is reported as a lack of space. */
+export function mayTurnOutFull(failures: readonly ReplicaFailure[], blocking: number): boolean {
+  const full = failures.filter(isOfFullDevice).length;
+  return full > 0 && full < blocking;
+}
+
+/** If the full devices alone prevent a quorum, another device's outage is not the cause. */
+export function blobWriteFailure(failures: readonly ReplicaFailure[], blocking: number): Failure {
+  const full = failures.filter(isOfFullDevice);
+  return quorumFailure('blob', full.length >= blocking ? full : failures);
+}
+
 const neverSent = new Set(['device-aside', 'device-unknown', 'node-unreachable']);
 
 /** The request certainly had no effect: the device rejected it, or it was never sent. */

@@ -7,7 +7,7 @@
  */
 import { assert, Failure } from '#common';
 import type { Core } from './core.ts';
-import { quorumFailure } from './quorum.ts';
+import { blobWriteFailure, mayTurnOutFull } from './quorum.ts';
 import type { Replica } from './replica.ts';
 import { ReplicaStream, type ReplicaStreamParts } from './replica-stream.ts';
 import type { Deadline } from './timer-wheel.ts';
@@ -93,7 +93,9 @@ export class ReplicaStreams {
     return new Promise((resolve, reject) => {
       this.recheck = () => {
         const failures = this.all.flatMap(({ failure }) => failure ?? []);
-        const isLost = this.all.length - failures.length < this.needed;
+        const blocking = this.all.length - this.needed + 1;
+        const isLost = failures.length >= blocking;
+        if (isLost && mayTurnOutFull(failures, blocking) && this.slowest() !== undefined) return;
         if (!isLost && this.all.filter((stream) => stream.isCaughtUp).length < this.needed) return;
         const slowest = isLost || mayProceed() ? undefined : this.slowest();
         if (slowest !== undefined) {
@@ -102,7 +104,7 @@ export class ReplicaStreams {
         }
         this.endGrace();
         this.recheck = undefined;
-        if (isLost) reject(quorumFailure('blob', failures));
+        if (isLost) reject(blobWriteFailure(failures, blocking));
         else resolve();
       };
       this.update();

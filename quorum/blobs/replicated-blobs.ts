@@ -7,7 +7,7 @@ import type { Core } from '../core.ts';
 import { Fences } from '../fences.ts';
 import { gather } from '../gather.ts';
 import { deviceSuspended, replaceWithHandoffs, searchedHandoffs } from '../handoff.ts';
-import { Quorum, quorumFailure } from '../quorum.ts';
+import { blobWriteFailure, mayTurnOutFull, Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { bytesOf, checkBlobBytes } from './blob-key.ts';
 import { BlobPlaces } from './blob-places.ts';
@@ -106,7 +106,11 @@ export class ReplicatedBlobs implements Blobs {
     assert(mayHandOff || holders.every((one) => replicas.includes(one)), 'no handoff was used');
 
     if (verdict !== 'enough') {
-      const failure = quorumFailure('blob', quorum.failures);
+      // A handoff adds failures of its own, so then only all of them together mean a full store.
+      const blocking = mayHandOff ? quorum.failures.length : quorum.thresholds.blocking;
+      if (!mayHandOff && mayTurnOutFull(quorum.failures, blocking))
+        await Promise.allSettled(sent.map(({ stored }) => stored));
+      const failure = blobWriteFailure(quorum.failures, blocking);
       // Nobody learns a new ID whose write failed, and its copies would take the last free space.
       if (options.id === undefined && failure.code === 'device-full') {
         const remove = (replica: Replica) => replica.call('blob', 0, (to) => to.deleteBlob(key));

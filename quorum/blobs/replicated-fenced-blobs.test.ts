@@ -33,6 +33,21 @@ it('a journal leaves three quarters of the reserve of full devices', async () =>
   await expect(append(1, 'b'.repeat(1500))).rejects.toThrow(withCode('device-full'));
 });
 
+it.each([
+  { full: [1, 2], code: 'device-full' },
+  { full: [1], code: 'no-quorum' },
+])('with one device down and $full full, a fenced write fails as $code', async ({ full, code }) => {
+  const world = new TestReplicas({ devices: 3 });
+  const { blobs } = world.cluster();
+  world.device(0).faults.down = true;
+  for (const device of full) world.device(device).memory.setState('full');
+  const options = { fence: writer, lengthHint: 7 };
+  await expect(world.run(blobs.put([Buffer.from('segment')], options))).rejects.toThrow(
+    withCode(code),
+  );
+  await expect(world.run(blobs.open(options))).rejects.toThrow(withCode(code));
+});
+
 describe('looking up a fenced blob', () => {
   it.each(['down', 'hanging'] as const)('ignores a machine that is %s', async (fault) => {
     const { world, blobs } = start();
