@@ -40,7 +40,7 @@ import { type DeviceStore, DiskDevice } from './device-store.ts';
 import { Fences } from './fences.ts';
 import { DeviceFormat, type DeviceIdentity, ensureIdentity, seedOf } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
-import { checkLog, markLostLog, matchFiles } from './lost-files/lost-log.ts';
+import { checkLog, markLostLog } from './lost-files/lost-log.ts';
 import { StraySlots } from './lost-files/stray-slots.ts';
 import { checkpoint, matchFiles, type OpenedIndex, openIndex } from './open-index.ts';
 import { findNextSlot, openSlots } from './open-slots.ts';

@@ -56,20 +56,3 @@ export async function markLostLog(disk: Disk, folder: string, own: DeviceIdentit
   if (!(await hasIdentity(disk, folder, own))) return;
   await (await RefillMark.open(disk, folder, false)).begin();
 }
-
-/**
- * Sets the sizes of sealed files from the ledger, and drops ledger entries without a file. Returns
- * the files that compaction had removed from the ledger but not yet unlinked.
- */
-export async function matchFiles({ opened, log }: OpenedParts): Promise<number[]> {
-  const { ledger, link } = opened;
-  const unlisted: number[] = [];
-  for (const number of log.numbers()) {
-    if (number >= link.file) break;
-    const end = ledger.find(number)?.end;
-    if (end === undefined) unlisted.push(number);
-    log.setSize(number, end ?? (await log.measure(number)));
-  }
-  for (const number of ledger.files.numbers()) if (!log.has(number)) ledger.forget(number);
-  return unlisted;
-}
