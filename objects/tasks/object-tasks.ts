@@ -47,6 +47,8 @@ export class ObjectTasks {
   private walker: BucketWalker<ObjectTask> | undefined;
   /** By account. One page at a time keeps two tasks from moving one object to two places. */
   private readonly latePages = new Map<string, Promise<void>>();
+  /** When each unfinished task last began a page, by name. */
+  private turnsMs = new Map<string, number>();
 
   constructor(context: ObjectContext) {
     this.context = context;
@@ -130,6 +132,7 @@ export class ObjectTasks {
   private async visit(turn: Turn, task: ObjectTask, runPage: RunPage): Promise<ObjectTask> {
     const { context, latePages } = this;
     if (latePages.has(task.account)) return task;
+    this.turnsMs.set(nameOf(task), context.clock.monotonicMs());
     const page = runPage({ ...turn, clone: (request) => cloneObject(context, request) }, task);
     const next = await unlessLate(context.clock, turnMsMax, page);
     if (next !== undefined) return next;
@@ -151,7 +154,8 @@ export class ObjectTasks {
   private advance(task: ObjectTask, next: ObjectTask): Promise<void> {
     return this.change(nameOf(task), (present) => {
       if (present?.startedUs !== task.startedUs || present.step !== task.step) return present;
-      const stepped = { ...next, step: task.step + 1, isStopping: present.isStopping === true };
+      const isStopping = present.isStopping === true || next.isStopping === true;
+      const stepped = { ...next, step: task.step + 1, isStopping };
       if (!hasEnded(next)) return stepped;
       const selection = next.selection.slice(0, selectedKeptMax);
       return { ...stepped, selection, batch: [], endedUs: this.context.clock.latestUs() };
@@ -168,17 +172,25 @@ export class ObjectTasks {
     for (const task of ended.slice(0, -endedMax)) await this.forget(task);
   }
 
-  /** Also deletes the tasks that ended long ago. */
+  /**
+   * Those that have waited longest come first, or a task with late pages would always take its
+   * project's only turn. Also deletes the tasks that ended long ago.
+   */
   private async *unfinished(skipped: Skipped): AsyncIterable<BucketTask> {
+    const tasks: BucketTask[] = [];
     for await (const { name: key, text } of this.stored(''))
       try {
         const task = parseObjectTask(text);
-        if (!hasEnded(task)) yield { key, bucket: { account: task.account, name: task.bucket } };
+        if (!hasEnded(task))
+          tasks.push({ key, bucket: { account: task.account, name: task.bucket } });
         else if (this.context.clock.earliestUs() - (task.endedUs ?? 0) > keptUs)
           await this.forget(task);
       } catch (error) {
         skipped(`the object task ${key}`, error);
       }
+    const turnMsOf = ({ key }: BucketTask) => this.turnsMs.get(key) ?? -1;
+    this.turnsMs = new Map(tasks.map((task) => [task.key, turnMsOf(task)]));
+    yield* tasks.sort((a, b) => turnMsOf(a) - turnMsOf(b));
   }
 
   private async *stored(prefix: string) {

@@ -161,7 +161,10 @@ export class BucketWalker<Position> implements BackgroundWork {
     const { clock } = this.parts;
     this.listing ??= this.beginListing();
     const [first] = this.open.values();
-    if (first !== undefined) await this.takeTurn(first.task, signal);
+    if (first !== undefined) {
+      this.sendToBack(first.task.bucket.account);
+      await this.takeTurn(first.task, signal);
+    }
     const untilMs = clock.monotonicMs() + stepMsMax;
     for (let count = 0; count < stepTasksMax && this.open.size < openMax; count++) {
       const task = await this.nextListed();
@@ -172,6 +175,12 @@ export class BucketWalker<Position> implements BackgroundWork {
       if (signal.aborted || clock.monotonicMs() >= untilMs) break;
     }
     return this.listing !== undefined || this.open.size > 0 || this.dueMs === 0 ? 'busy' : 'idle';
+  }
+
+  /** Projects take turns, however many tasks each has. */
+  private sendToBack(account: string): void {
+    for (const [key, entry] of [...this.open])
+      if (entry.task.bucket.account === account && this.open.delete(key)) this.open.set(key, entry);
   }
 
   private failed(): Trouble<Position>[] {
