@@ -45,6 +45,8 @@ export function checkConditions(
     throw conditionFailed('if-unmodified-since');
   if (conditions.ifDeleteAtS !== undefined && conditions.ifDeleteAtS !== present.deleteAtS)
     throw conditionFailed('if-delete-at');
+  for (const [name, value] of Object.entries(conditions.ifSystem ?? {}))
+    if ((present.system[name] ?? '') !== value) throw conditionFailed('if-system');
   checkSizeAndTime(conditions, present);
 }
 

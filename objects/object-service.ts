@@ -88,6 +88,8 @@ export interface WriteConditions {
   readonly ifUnmodifiedSinceUs?: number;
   /** The object expires at exactly this second. */
   readonly ifDeleteAtS?: number;
+  /** These system fields have these values. An absent field is the empty string. */
+  readonly ifSystem?: Fields;
 }
 
 /** The size and MD5 of a received body. */

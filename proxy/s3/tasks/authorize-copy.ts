@@ -2,8 +2,10 @@
 import {
   aclField,
   type Container,
+  decodeAcl,
   encryptionField,
   type Fields,
+  isPublicGrant,
   keepsLocks,
   keyNameField,
   lastingFields,
@@ -72,6 +74,15 @@ export function authorizeCopy(page: TaskPage, info: ObjectInfo, acting: Acting):
 const blocksCustomerKeys = (container: Container): boolean =>
   documentOf(encryptionDocument, container)?.blocked.includes('SSE-C') === true;
 
+/** The canned ACL that is nearest to the public grants, if there are any. */
+function publicAclOf(system: Fields): string | undefined {
+  const grants = decodeAcl(system[aclField], '').grants.filter(isPublicGrant);
+  const ofAnyone = grants.filter(({ grantee }) => grantee.group === 'AllUsers');
+  if (ofAnyone.length === 0) return grants.length === 0 ? undefined : 'authenticated-read';
+  const isReadOnly = ofAnyone.every(({ permission }) => permission === 'READ');
+  return isReadOnly ? 'public-read' : 'public-read-write';
+}
+
 /** The headers of a CopyObject with this result, for the conditions of policies. */
 function headersOf({ source, destination }: TaskPage, key: string, system: Fields) {
   const sse = 'x-amz-server-side-encryption';
@@ -82,6 +93,7 @@ function headersOf({ source, destination }: TaskPage, key: string, system: Field
   return Object.entries({
     'x-amz-copy-source': `${source.name}/${key}`,
     'if-none-match': '*',
+    'x-amz-acl': publicAclOf(system),
     'x-amz-storage-class': system[storageClassField],
     [sse]: kind === 'SSE-C' ? undefined : kind,
     [`${sse}-customer-algorithm`]: kind === 'SSE-C' ? 'AES256' : undefined,

@@ -1,25 +1,34 @@
 /** The system field by which a task recognizes a copy that it, or an earlier task, has made. */
 import { hash } from 'node:crypto';
-import { aclField, lockFields, type ObjectInfo, tagsField } from '#objects';
-import type { TaskPage } from './task-page.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { type ObjectInfo, tagsField } from '#objects';
+import { mutableFields, type TaskPage } from './task-page.ts';
 
 export const markField = 'task-copy';
 
 const digest = (value: unknown) => hash('sha256', JSON.stringify(value), 'base64url').slice(0, 16);
-/** These change without a new modification time. */
-const mutableFields = [tagsField, aclField, ...lockFields];
 const runOf = ({ task }: TaskPage) => task.startedUs.toString(36);
+const tagsDigest = ({ system }: ObjectInfo) => digest([system[tagsField]]);
 
-/** The task's run, the source object, and the state of its mutable fields. */
-export const markOf = (page: TaskPage, { name, modifiedUs, etag, system }: ObjectInfo): string =>
-  [
+/** The task's run, the source object, its tags, and the mutable fields that the task keeps. */
+export function markOf(page: TaskPage, info: ObjectInfo): string {
+  const { name, modifiedUs, etag, system } = info;
+  const isKept = (field: string) => page.task.action === 'move' || field === tagsField;
+  return [
     runOf(page),
     digest([page.source.id, name, modifiedUs, etag]),
-    digest(mutableFields.map((field) => system[field])),
+    tagsDigest(info),
+    digest(mutableFields.map((field) => (isKept(field) ? system[field] : undefined))),
   ].join(' ');
+}
 
 export const isOwnCopy = (page: TaskPage, { system }: ObjectInfo): boolean =>
   system[markField]?.startsWith(`${runOf(page)} `) === true;
+
+const describe = ({ contentType, metadata, headers, deleteAtS }: ObjectInfo) => [
+  ...[contentType, deleteAtS],
+  ...[{ ...metadata }, { ...headers }],
+];
 
 /** What the object at a source's new key is. */
 export function classify(
@@ -27,9 +36,16 @@ export function classify(
   source: ObjectInfo,
   found: ObjectInfo,
 ): 'copy' | 'outdated copy' | 'other' {
-  const [, object, fields] = found.system[markField]?.split(' ') ?? [];
-  const [, sourceObject, sourceFields] = markOf(page, source).split(' ');
-  if (object === sourceObject) return fields === sourceFields ? 'copy' : 'outdated copy';
+  const [, object, tags, fields] = found.system[markField]?.split(' ') ?? [];
+  const [, sourceObject, , sourceFields] = markOf(page, source).split(' ');
+  if (object === sourceObject) {
+    // An earlier task's copy that a client has edited is an object in its own right.
+    const isUnedited =
+      tags === tagsDigest(found) && isDeepStrictEqual(describe(source), describe(found));
+    if (isUnedited || isOwnCopy(page, found))
+      return fields === sourceFields ? 'copy' : 'outdated copy';
+    if (page.task.action === 'copy') return 'copy';
+  }
   // A move would delete the source, whose metadata and tags the other object may lack.
   const isFolderMarker = source.name.endsWith('/') && source.size === 0;
   const isEqual = source.etag === found.etag && source.kind === 'plain' && found.kind === 'plain';

@@ -9,6 +9,7 @@ import {
   splitSegmentName,
   type TaskItem,
   versioningOf,
+  type WriteConditions,
 } from '#objects';
 import { removeObject } from '../operations/object/delete-object.ts';
 import { conditionsFor, findInfo, hasChanged, type Outcome, type TaskPage } from './task-page.ts';
@@ -53,16 +54,17 @@ export async function deleteItem(page: TaskPage, item: TaskItem): Promise<Outcom
   return await deleteWithSegments(page, { container, info, depth: 1 });
 }
 
-/** Spares an object that has replaced `info`. */
+/** By default it spares an object that has replaced `info`. */
 export function deleteCurrent(
   { send }: TaskPage,
   container: Container,
   info: ObjectInfo,
+  conditions: WriteConditions = conditionsFor(info),
 ): Promise<Outcome> {
   const { name } = info;
   return send({ operation: 'DeleteObject', container, key: name }, (acting) => {
     acting.need('s3:DeleteObject', container, { key: name });
-    const options = { conditions: conditionsFor(info) };
+    const options = { conditions };
     return outcomeOf(removeObject(acting.request, acting.services, { container, name }, options));
   });
 }

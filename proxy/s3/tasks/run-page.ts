@@ -9,7 +9,7 @@ import { findTaken } from './find-taken.ts';
 import { listBatch } from './list-batch.ts';
 import { relocateItem } from './relocate-item.ts';
 import { reasons, type TaskPage } from './task-page.ts';
-import { findSender, type TaskParts } from './task-requests.ts';
+import { findSender, operatorSender, type TaskParts } from './task-requests.ts';
 
 const itemsInFlightMax = 16;
 /** No further object is begun after this time, so that other tasks get their turn. */
@@ -22,16 +22,20 @@ export const taskWork = (parts: TaskParts) =>
 async function runPage(parts: TaskParts, turn: TaskTurn, stored: ObjectTask): Promise<ObjectTask> {
   const { error: _, ...task } = stored;
   // Only a move can leave an object in two places.
-  if (task.isStopping && (task.action !== 'move' || task.batch.length === 0))
-    return { ...task, state: 'stopped' };
+  const mayHaveBegun = task.action === 'move' && task.batch.length > 0;
+  if (task.isStopping && !mayHaveBegun) return { ...task, state: 'stopped' };
   try {
-    const send = await findSender(parts, task);
-    if (send === undefined)
-      return failed(task, 'RequesterGone', 'The user no longer has access to the project.');
+    const own = await findSender(parts, task);
+    if (own === undefined && !mayHaveBegun) return withoutRequester(task);
+    const send = own ?? operatorSender(parts, task);
     const { objects } = parts;
     const source = await openBucket(parts, task.account, task);
     const destination = await openBucket(parts, task.account, task.target ?? task);
     const page = { task, source, destination, send, objects, clone: turn.clone };
+    if (own === undefined) {
+      const next = await workOff({ ...page, task: { ...task, isStopping: true } }, parts, turn);
+      return next.state === 'stopped' ? withoutRequester(next) : next;
+    }
     if (task.state === 'checking') return await check(page);
     return task.batch.length === 0 ? await listNext(page) : await workOff(page, parts, turn);
   } catch (error) {
@@ -123,6 +127,9 @@ const failed = (task: ObjectTask, code: string, reason: string): ObjectTask => (
   state: 'failed',
   error: { code, reason },
 });
+
+const withoutRequester = (task: ObjectTask): ObjectTask =>
+  failed(task, 'RequesterGone', 'The user no longer has access to the project.');
 
 const problemOf = (key: string, code: keyof typeof reasons) => ({
   key,

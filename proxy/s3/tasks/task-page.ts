@@ -8,7 +8,7 @@ import type {
   TaskItem,
   TaskTurn,
 } from '#objects';
-import { publicEtag } from '#objects';
+import { aclField, lockFields, publicEtag, tagsField } from '#objects';
 import type { Send } from './task-requests.ts';
 
 export interface TaskPage extends Pick<TaskTurn, 'clone'> {
@@ -48,8 +48,17 @@ export async function findInfo(
 export const hasChanged = ({ task }: TaskPage, { etag }: TaskItem, info: ObjectInfo): boolean =>
   info.modifiedUs > task.asOfUs || (etag !== undefined && etag !== publicEtag(info));
 
-/** Hold only for this very object. */
+/** These change without a new modification time. */
+export const mutableFields = [tagsField, aclField, ...lockFields];
+
+/** The conditions hold only for this very object. */
 export const conditionsFor = (info: ObjectInfo) => ({
   ifMatch: [publicEtag(info)],
   ifUnmodifiedSinceUs: info.modifiedUs,
+});
+
+/** The conditions hold only while the object also has the same tags, ACL and lock. */
+export const strictConditionsFor = (info: ObjectInfo) => ({
+  ...conditionsFor(info),
+  ifSystem: Object.fromEntries(mutableFields.map((name) => [name, info.system[name] ?? ''])),
 });

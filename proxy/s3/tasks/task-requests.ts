@@ -43,6 +43,8 @@ export interface TaskRequest {
   readonly container: Container;
   readonly key?: string;
   readonly query?: Readonly<Record<string, string>>;
+  /** It completes a step whose rights have been checked, so no policy binds it. */
+  readonly isGranted?: boolean;
 }
 
 /** A request that has its turn. */
@@ -86,13 +88,18 @@ export type Send = <T>(request: TaskRequest, work: (acting: Acting) => Promise<T
 /** With the requester's present rights. Undefined if the user or the login has none left. */
 export async function findSender(parts: TaskParts, task: ObjectTask): Promise<Send | undefined> {
   const { account, requester } = task;
-  const project = ownerId(account);
-  const identity =
-    requester === undefined
-      ? { ...memberOf(project), userName: 'operator' }
-      : await parts.authenticator.findUser?.(requester.userId, project, requester.login);
-  if (identity === undefined) return undefined;
-  const caller = { accessKey: '', identity, account };
+  if (requester === undefined) return operatorSender(parts, task);
+  const { userId, login } = requester;
+  const identity = await parts.authenticator.findUser?.(userId, ownerId(account), login);
+  return identity && senderOf(parts, task, identity);
+}
+
+export function operatorSender(parts: TaskParts, { requester: _, ...task }: ObjectTask): Send {
+  return senderOf(parts, task, { ...memberOf(ownerId(task.account)), userName: 'operator' });
+}
+
+function senderOf(parts: TaskParts, task: ObjectTask, identity: Caller['identity']): Send {
+  const caller = { accessKey: '', identity, account: task.account };
   return (request, work) => send({ ...parts, task, caller }, request, work);
 }
 
@@ -100,7 +107,7 @@ const noBody = Buffer.alloc(0);
 
 async function send<T>(
   parts: TaskParts & { readonly task: ObjectTask; readonly caller: Caller },
-  { operation, container, key = '', query }: TaskRequest,
+  { operation, container, key = '', query, isGranted }: TaskRequest,
   work: (acting: Acting) => Promise<T>,
 ): Promise<T> {
   const { clock, random, task, caller } = parts;
@@ -125,7 +132,8 @@ async function send<T>(
       operation,
       run: async (request, services) => {
         request.trace.container = container;
-        outcome = { value: await work(new Acting(request, services, requester === undefined)) };
+        const isUnbound = requester === undefined || isGranted === true;
+        outcome = { value: await work(new Acting(request, services, isUnbound)) };
         return emptyReply(request.head.method === 'DELETE' ? 204 : 200);
       },
     },

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { seededRandom, systemClock } from '#common';
+import { Failure, seededRandom, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -56,6 +56,8 @@ const call = (method: string, path: string, more: Partial<Call> = {}) =>
   send(world, { method, path, ...more });
 const keysIn = async (bucket: string) => texts(await call('GET', `/${bucket}`), 'Key');
 const textAt = async (path: string) => (await call('GET', path)).text;
+const tagged = (value: string) =>
+  `<Tagging><TagSet><Tag><Key>k</Key><Value>${value}</Value></Tag></TagSet></Tagging>`;
 const large = 'large '.repeat(20_000);
 
 async function put(path: string, body = '', headers: Record<string, string> = {}) {
@@ -83,11 +85,17 @@ const moving = (bucket: string, to = 'b/', action: 'copy' | 'move' = 'move'): Ta
   selection: folder,
   target: { bucket, from: 'a/', to },
 });
-const deny = (bucket: string, Action: string, keys: string) =>
+const deny = (bucket: string, Action: string, keys: string, more = {}) =>
   call('PUT', `/${bucket}?policy`, {
     body: JSON.stringify({
       Statement: [
-        { Effect: 'Deny', Principal: '*', Action, Resource: `arn:aws:s3:::${bucket}/${keys}` },
+        {
+          Effect: 'Deny',
+          Principal: '*',
+          Action,
+          Resource: `arn:aws:s3:::${bucket}/${keys}`,
+          ...more,
+        },
       ],
     }),
   });
@@ -190,11 +198,71 @@ test('a move recognizes an earlier copy, and renews it if the tags have changed'
   await bucketWith('again', ['a/1', 'a/2']);
   for (const _ of [1, 2])
     expect(await run('again', moving('again', 'b/', 'copy'))).toMatchObject({ done: 2, left: 0 });
-  const tag = '<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>';
-  await put('/again/a/2?tagging', tag);
+  await put('/again/a/2?tagging', tagged('v'));
   expect(await run('again', moving('again'))).toMatchObject({ done: 2, left: 0 });
   expect(await keysIn('again')).toEqual(['b/1', 'b/2']);
   expect(await textAt('/again/b/2?tagging')).toContain('<Key>k</Key>');
+});
+
+test('tags that are set between the copy and the deletion move too', async () => {
+  await bucketWith('late-tags', ['a/1']);
+  before('b/1', () => put('/late-tags/a/1?tagging', tagged('late')));
+  expect(await run('late-tags', moving('late-tags'))).toMatchObject({ done: 1, left: 0 });
+  expect(await keysIn('late-tags')).toEqual(['b/1']);
+  expect(await textAt('/late-tags/b/1?tagging')).toContain('late');
+});
+
+test('a move onto an earlier copy keeps the ACL, which that copy lacks', async () => {
+  await put('/copied');
+  await put('/copied/a/1', 'one', { 'x-amz-acl': 'public-read' });
+  await run('copied', moving('copied', 'b/', 'copy'));
+  expect(await textAt('/copied/b/1?acl')).not.toContain('AllUsers');
+  expect(await run('copied', moving('copied'))).toMatchObject({ done: 1 });
+  expect(await textAt('/copied/b/1?acl')).toContain('AllUsers');
+});
+
+test('an earlier copy that a client has edited is neither replaced nor taken for its source', async () => {
+  await bucketWith('edited', ['a/1', 'a/2']);
+  await run('edited', moving('edited', 'b/', 'copy'));
+  await put('/edited/a/1?tagging', tagged('source'));
+  await put('/edited/b/1?tagging', tagged('copy'));
+  await swift('POST', '/edited/b/2', undefined, { 'X-Delete-After': '1000' });
+  await run('edited', moving('edited', 'b/', 'copy'));
+  expect(await textAt('/edited/b/1?tagging')).toContain('copy');
+  expect(await run('edited', moving('edited'))).toMatchObject({ state: 'failed', left: 2 });
+  expect(await keysIn('edited')).toEqual(['a/1', 'a/2', 'b/1', 'b/2']);
+});
+
+test.each([
+  ['gone', async () => (hasUser = false)],
+  ['denied', () => deny('half-denied', 's3:DeleteObject', '*')],
+])('a move that has begun ends in one place although its user is %s', async (name, revoke) => {
+  const bucket = `half-${name}`;
+  await bucketWith(bucket, ['a/1', 'a/2']);
+  // The page ends between the copy of one object and its deletion, as it would by a crash.
+  const outage = new Failure('unreachable', 'no-quorum', 'The devices do not answer');
+  const interrupted = new Set<string>();
+  beforeUpdate = async (key) => {
+    if (!['a/1', 'b/2'].includes(key) || interrupted.has(key)) return;
+    interrupted.add(key);
+    await revoke();
+    throw outage;
+  };
+  const { id } = await start(bucket, moving(bucket));
+  await until(async () => (await admin.list(undefined)).some((one) => one.id === id && one.error));
+  // The request joins the task, and ends its pause.
+  await start(bucket, moving(bucket));
+  expect(await ended({ id })).toMatchObject({ done: 1 });
+  expect(await keysIn(bucket)).toEqual(['a/2', 'b/1']);
+});
+
+test('a policy against public ACLs also refuses a public object that moves', async () => {
+  await bucketWith('closed', ['a/2']);
+  await put('/closed/a/1', 'one', { 'x-amz-acl': 'public-read' });
+  const Condition = { StringEquals: { 's3:x-amz-acl': 'public-read' } };
+  await deny('closed', 's3:PutObject', 'b/*', { Condition });
+  expect((await run('closed', moving('closed')))?.problems[0]?.code).toBe('AccessDenied');
+  expect(await keysIn('closed')).toEqual(['a/1', 'b/2']);
 });
 
 test('a stopped move leaves each object in one place, and an equal request joins it', async () => {
