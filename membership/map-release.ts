@@ -12,6 +12,9 @@ export const compressingRelease = '0.7.0';
 /** The first release that reads stored targets of notifications. */
 export const storedTargetsRelease = '0.8.0';
 
+/** The first release that notes in a bucket when one of its objects gets a public ACL. */
+export const publicAclsRelease = '0.8.0';
+
 /** The oldest release that may run once a rolling upgrade has ended. */
 export const currentRelease = '0.8.0';
 

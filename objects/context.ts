@@ -34,6 +34,8 @@ export interface ObjectContext {
   readonly holdsExpiry?: () => boolean;
   /** Whether every machine reads compressed blobs. Without it, none is written. */
   readonly allReadCompressed?: () => boolean;
+  /** Whether every machine removes `privateObjectsField`. If not, no new bucket gets it. */
+  readonly allNotePublicAcls?: () => boolean;
   readonly frames: FrameReader;
   readonly random: Random;
   readonly log: Logger;

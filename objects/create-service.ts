@@ -78,6 +78,7 @@ export interface ObjectServiceOptions
   readonly holdsExpiry?: () => boolean;
   /** Without it, nothing is compressed. */
   readonly allReadCompressed?: () => boolean;
+  readonly allNotePublicAcls?: () => boolean;
   /** Set if each worker has a service. The main thread's outlives the others. */
   readonly workers?: ObjectWorkers | undefined;
   /** The folder of the deletion queues. Without it, a stop loses them. */

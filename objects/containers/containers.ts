@@ -16,6 +16,7 @@ import type { Container, ContainerService, CreateContainer } from './container-s
 import { countContainer } from './count-container.ts';
 import { deleteContainer } from './delete-container.ts';
 import { endHandoffChecks } from './end-handoff-checks.ts';
+import { withoutPrivateObjects } from './public-access.ts';
 import { fetchContainer, readInContainer } from './read-container.ts';
 import { readContainer } from './read-container-row.ts';
 
@@ -138,6 +139,7 @@ async function insertContainer(
   id: string,
 ): Promise<Container> {
   const nowUs = context.clock.latestUs();
+  const { system = noFields } = request;
   const fresh: Container = {
     account: request.account,
     name: request.name,
@@ -147,7 +149,7 @@ async function insertContainer(
     policy: request.policy ?? defaultPolicy,
     shards: 1,
     metadata: request.metadata ?? noFields,
-    system: request.system ?? noFields,
+    system: context.allNotePublicAcls?.() === false ? withoutPrivateObjects(system) : system,
     strictOnly: true,
   };
   let container = fresh;

@@ -27,10 +27,15 @@ export const newBucketFields = ({ followsMinio }: { readonly followsMinio?: bool
 /**
  * Present from a bucket's creation until before an object first gets a public ACL. Without it
  * nothing is known about the objects, as in the buckets of earlier releases and of imports.
+ * A bucket has it only while every writer of its objects would remove it.
  */
 export const privateObjectsField = 's3-private-objects';
 
 export const privateObjects: Fields = { [privateObjectsField]: 'all' };
+
+export function withoutPrivateObjects({ [privateObjectsField]: _, ...system }: Fields): Fields {
+  return system;
+}
 
 export const isPublicGrant = ({ grantee: { group } }: Grant): boolean =>
   group === 'AllUsers' || group === 'AuthenticatedUsers';

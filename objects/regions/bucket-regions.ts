@@ -2,6 +2,7 @@
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import type { Container } from '../containers/container-service.ts';
+import { withoutPrivateObjects } from '../containers/public-access.ts';
 import type { Fields } from '../fields.ts';
 import { checked } from '../rows/typed-row.ts';
 
@@ -95,8 +96,9 @@ export function getRegions(container: Container): BucketRegions {
   );
 }
 
+/** Objects that come from another region or from a backup bring their ACLs with them. */
 export function withRegions(system: Fields, regions: BucketRegions | undefined): Fields {
-  const { [sharedField]: _, [localField]: __, ...rest } = system;
+  const { [sharedField]: _, [localField]: __, ...rest } = withoutPrivateObjects(system);
   if (regions === undefined) return rest;
   const { shared, local } = split(regions);
   return { ...rest, [sharedField]: JSON.stringify(shared), [localField]: JSON.stringify(local) };

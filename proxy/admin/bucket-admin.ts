@@ -173,7 +173,7 @@ export function bucketAdmin(
       return { buckets, next: page.more ? names.at(-1) : undefined };
     },
     /** The system fields that every new bucket has. */
-    newFields: async () => newBucketFields(parts),
+    newFields: async () => ({ ...privateObjects, ...newBucketFields(parts) }),
     /** In one write, so that the bucket never exists without its quota or its access settings. */
     create: async (
       path: BucketPath,

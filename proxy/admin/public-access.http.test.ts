@@ -167,6 +167,9 @@ test('a key that is set again revives no ended link', async () => {
 test('a bucket is called private only while nothing admits a stranger', async () => {
   const path = { account, container: 'site' };
   await post('', { 'x-remove-account-meta-temp-url-key': 'x' });
+  const system = await admin().newFields();
+  await world.objects.containers.create({ account, name: 'first', system });
+  expect(await levelOf('first')).toBe('off');
   await put('/later');
   await put('/later/a', { headers: { 'x-amz-acl': 'private' } });
   expect(await levelOf('later')).toBe('off');

@@ -4,7 +4,13 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
-import { importedTimeUs, isImporting, isLifecycleHeld, manifestField } from '#objects';
+import {
+  importedTimeUs,
+  isImporting,
+  isLifecycleHeld,
+  manifestField,
+  privateObjects,
+} from '#objects';
 import type { CloudVolumes } from './cloud-volumes.ts';
 import { chunkBytes } from './repository/bodies.ts';
 import { restoreBuckets, restoreVolumes } from './restoring/restore-cloud.ts';
@@ -90,6 +96,14 @@ describe('a restored bucket', () => {
       'import',
       'importing',
     ]);
+  });
+
+  test('does not vouch for the ACLs of objects, which were read after the bucket', async () => {
+    const site = await protectedSite();
+    await site.objects.containers.update(await site.open(), () => ({ system: privateObjects }));
+    await site.work();
+    await site.call('backup-restore-bucket', { name: 'photos', to: 'old', keepsAccess: true });
+    expect((await site.open('old')).system).not.toMatchObject(privateObjects);
   });
 
   test('is private, and keeps only what its policy denies', async () => {

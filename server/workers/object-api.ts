@@ -10,7 +10,12 @@ import { expiryHoldFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
 import type { FolderKeys } from '#membership/keys/folder-keys';
-import { admitsOnly, compressingRelease, storedTargetsRelease } from '#membership/map-release';
+import {
+  admitsOnly,
+  compressingRelease,
+  publicAclsRelease,
+  storedTargetsRelease,
+} from '#membership/map-release';
 import { migrationSourceFile } from '#membership/members/shared-paths';
 import type { Membership } from '#membership/membership';
 import { type BaseAddress, firstSitePortOf, movedAddressOf } from '#membership/ports';
@@ -110,6 +115,7 @@ export function createObjects(
     holdsExpiry: () => folder.files.existsSync(folder.path(expiryHoldFile)),
     lossEpoch: () => membership.map.lossEpoch,
     allReadCompressed: () => admitsOnly(membership.map, compressingRelease),
+    allNotePublicAcls: () => admitsOnly(membership.map, publicAclsRelease),
     deviceCount: () => weightedDevices(membership.view),
     devices: (disks) => {
       const { view, devices } = membership;
