@@ -20,7 +20,7 @@ const withLinks = (text: string) =>
     ),
   );
 
-/** Shows an English sentence of `pileus status`, with local times, code and links to the manual. */
+/** Shows a sentence of `pileus status`, with local times and links outside its commands. */
 export function StatusText({ of }: { readonly of: string }) {
   // A first word that may be a name or a command keeps its case.
   const sentence = of.replace(/^(?!pileus\b)[a-z](?=[a-z]* (?!is\b|has\b))/, (letter) =>
@@ -29,9 +29,12 @@ export function StatusText({ of }: { readonly of: string }) {
   return (
     <bdi lang="en" dir="ltr" class="status-text">
       {sentence
-        .replace(isoTime, moment)
         .split(command)
-        .map((part, at) => (at % 3 === 0 ? withLinks(part) : part && <code key={at}>{part}</code>))}
+        .map((part, at) =>
+          at % 3 === 0
+            ? withLinks(part.replace(isoTime, moment))
+            : part && <code key={at}>{part}</code>,
+        )}
     </bdi>
   );
 }
