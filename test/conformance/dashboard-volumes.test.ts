@@ -199,6 +199,17 @@ test('a revert asks first, and the timeline offers to undo it', async () => {
   await until(async () => expect(await person.button(/^Undo revert/).count()).toBe(1));
 });
 
+test('further reverts remove no undo point', async () => {
+  const undoPoints = person.button(/^Undo revert/);
+  for (let count = 2; count <= 6; count++) {
+    await person.click(person.button('Revert to snapshot monday'));
+    await person.submit();
+    await until(async () => expect(await undoPoints.count()).toBe(count));
+  }
+  await person.page.reload();
+  await until(async () => expect(await undoPoints.count()).toBe(6));
+});
+
 test('a form sets a schedule, whose snapshot can be exported', async () => {
   await person.show('volumes');
   await person.link('from snapshot').first().click();
