@@ -173,7 +173,13 @@ test('a server whose boot volume has snapshots is reverted, and keeps them', asy
   const [attached] = await list(`/compute/v2.1/servers/${server?.id}/os-volume_attachments`);
   const id = String(attached?.volumeId);
   const isDone = (button: string) =>
-    until(async () => expect(await person.button(button).first().isEnabled()).toBe(true));
+    until(async () => {
+      // The page may show a new row before it learns that the server is busy.
+      expect(await list('/compute/v2.1/servers/detail?name=web-1')).toMatchObject([
+        { status: 'ACTIVE', 'OS-EXT-STS:task_state': null },
+      ]);
+      expect(await person.button(button).first().isEnabled()).toBe(true);
+    });
   await client.call('PUT', `/volume/v3/volumes/${id}/snapshot-schedule`, {
     schedule: { keep: 'hourly=2' },
   });
@@ -191,15 +197,32 @@ test('a server whose boot volume has snapshots is reverted, and keeps them', asy
     await person.button('Undo revert').nth(at).waitFor();
     await isDone('Undo revert');
   }
-  expect(await list('/compute/v2.1/servers/detail?name=web-1')).toMatchObject([
-    { status: 'ACTIVE' },
-  ]);
   expect(await list(`/control/v1/operations?resource_id=${id}`)).toEqual(
     expect.arrayContaining([
       expect.objectContaining({ workflow: 'volume.revert', state: 'succeeded' }),
     ]),
   );
   expect(await snapshots()).toContainEqual(expect.objectContaining({ status: 'available' }));
+});
+
+test("editing a firewall's ports keeps those that another user has added", async () => {
+  const path = '/network/v2.0/fwaas/firewall_groups';
+  const [network] = await list('/network/v2.0/networks?name=office');
+  for (const name of ['mine', 'theirs'])
+    await client.call('POST', '/network/v2.0/ports', { port: { name, network_id: network?.id } });
+  const idOf = async (name: string) => (await list(`/network/v2.0/ports?name=${name}`))[0]?.id;
+  await person.show('firewalls?new');
+  await person.submit({ Name: 'edge' });
+  await person.button('Edit ports edge').click();
+  await person.page.getByLabel(/^mine /).check();
+  await checkPage(person, 'firewall-ports');
+  const [firewall] = await list(`${path}?name=edge`);
+  const firewall_group = { ports: [await idOf('theirs')] };
+  await client.call('PUT', `${path}/${firewall?.id}`, { firewall_group });
+  await person.submit();
+  expect(await list(`${path}?name=edge`)).toMatchObject([
+    { ports: expect.arrayContaining([await idOf('mine'), await idOf('theirs')]) },
+  ]);
 });
 
 test('a refused volume size is explained at its field', async () => {
@@ -284,6 +307,17 @@ test('a new tenant gets a server with a login and a volume by four clicks and a 
   await sees(/ssh -i \.\/first-key\.pem root@172\./);
   await sees('network.outsideAccess');
   await person.button('Close tcp 22').waitFor();
+  const id = new URL(page.url()).pathname.split('/').at(-1);
+  const locking = await page.request.post(`${person.home}api/compute/v2.1/servers/${id}/action`, {
+    headers: await person.sessionHeaders(),
+    data: { lock: null },
+  });
+  expect(locking.status()).toBe(202);
+  await page.reload();
+  await person.button('Unlock').waitFor();
+  await checkPage(person, 'server-locked');
+  await person.button('Unlock').click();
+  await person.button('Unlock').waitFor({ state: 'detached' });
   await person.logOut();
   await person.logIn();
 });

@@ -42,11 +42,13 @@ export async function suspendKey(
   const key = cloud.info.s3.access_key;
   const status = async () => (await s3.send({ method: 'GET', path: '/media' })).status;
   await person.show('requests?by=key');
-  await until(async () => (await status()) === 200 && (await person.row(key).isVisible()));
-  await person
-    .row(key)
-    .getByRole('button', { name: /^Rate limits/ })
-    .click();
+  // The key has a row only while it sends requests.
+  let isClicked = false;
+  const limits = person.row(key).getByRole('button', { name: /^Rate limits/ });
+  await Promise.all([
+    limits.click().finally(() => (isClicked = true)),
+    until(async () => (await status()) === 200 && isClicked),
+  ]);
   await person.field('Requests per second').waitFor();
   await person.button('Cancel').click();
   await checkPage(person, 'requests');
