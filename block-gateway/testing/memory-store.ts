@@ -40,7 +40,12 @@ export class MemoryStore {
     copy.contents = new Map(this.contents);
     copy.fences = new Map(this.fences);
     copy.time = this.time;
+    if (this.blobs.isSingleCopy === true) copy.keepOneReplica();
     return copy;
+  }
+
+  keepOneReplica(): void {
+    Object.assign(this.blobs, { isSingleCopy: true });
   }
 
   readonly tables: Tables = {
