@@ -6,8 +6,10 @@ import * as fs from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
+import { Admin } from '@platformatic/kafka';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock, systemNet } from '#common';
+import { until } from '#common/testing/until';
 import { changed, type TargetChange } from '../../../proxy/s3/notify/targets/definition.ts';
 import { openTransport } from '../../../proxy/s3/notify/transports/open-transport.ts';
 import { host, startDaemon } from '../daemon.ts';
@@ -47,6 +49,25 @@ test.each(Object.entries({ nats, mqtt, amqp, kafka }))('%s', async (kind, prepar
   for (const url of broker.others) expect(await send({ url }, 'other')).toBe('sent');
   const byCertificate = { url: secureUrl.replace(`${login}@`, ''), ca, ...client };
   if (kind === 'amqp') expect(await send(byCertificate, 'external')).toBe('sent');
+});
+
+test('a Kafka topic that returns with fewer partitions fails only the deliveries in progress', async () => {
+  const broker = await kafka();
+  await broker.start();
+  const admin = new Admin({ clientId: 'admin', bootstrapBrokers: [`${host}:${broker.port + 2}`] });
+  onTestFinished(() => admin.close());
+  const topics = ['shrinking'];
+  await admin.createTopics({ topics, partitions: 6, replicas: 1 });
+  const url = broker.url.replace('uploads', 'shrinking');
+  const transport = openTransport(changed(undefined, { url, timeoutMs: 30_000 }, 0), systemClock);
+  onTestFinished(() => transport.close());
+  const keys = [...'abcdefghijkl'];
+  const sendAll = () => Promise.all(keys.map((key) => transport.send('event', key)));
+  await until(sendAll);
+  await admin.deleteTopics({ topics });
+  await until(() => admin.createTopics({ topics, partitions: 1, replicas: 1 }));
+  // The library throws out of a socket's callback, because it looks up a partition that is gone.
+  await until(sendAll);
 });
 
 test('NATS takes a token, and the signature of a credentials file', async () => {

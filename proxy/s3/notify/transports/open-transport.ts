@@ -4,10 +4,12 @@
  * since the old one may be silent or lead to a former leader. Messages in progress keep theirs.
  */
 
-import { type Clock, Failure, isFailure, messageOf, systemCodeOf, unlessLate } from '#common';
+import { type Clock, Failure, isFailure, unlessLate } from '#common';
 import { clientTrust } from '#common/http/outgoing';
 import { addressOf, kindOf, type TargetKind } from '../targets/address.ts';
 import type { TargetDefinition } from '../targets/definition.ts';
+import { closed, explained } from './failures.ts';
+import { inOwnThread } from './own-thread.ts';
 import type { Connect, Connection, Transport } from './transport.ts';
 
 const libraries: Readonly<Record<TargetKind, () => Promise<{ readonly connect: Connect }>>> = {
@@ -21,7 +23,10 @@ const libraries: Readonly<Record<TargetKind, () => Promise<{ readonly connect: C
 
 const closeMs = 1_000;
 
-export function openTransport(definition: TargetDefinition, clock: Clock): Transport {
+export const openTransport = (definition: TargetDefinition, clock: Clock): Transport =>
+  kindOf(definition.url) === 'kafka' ? inOwnThread(definition) : inThisThread(definition, clock);
+
+export function inThisThread(definition: TargetDefinition, clock: Clock): Transport {
   const sessions = new Set<Session>();
   let current: Session | undefined;
   let isClosed = false;
@@ -108,22 +113,4 @@ class Session {
     this.isRetired = true;
     for (const reject of this.waiting) reject(error);
   }
-}
-
-const closed = () => new Failure('closed', 'target-closed', 'The target was changed or closed');
-
-/** A library's error may refer to its options, so only its words are kept. */
-function explained(error: unknown, { password, token }: TargetDefinition): Failure {
-  if (isFailure(error)) return error;
-  let message = [...new Set(causesOf(error))].slice(-2).join(': ') || 'The connection was closed';
-  for (const secret of [password, token]) if (secret) message = message.replaceAll(secret, '***');
-  return new Failure('unreachable', 'target-unreachable', message);
-}
-
-/** From the outermost to the innermost. */
-function causesOf(error: unknown, depth = 0): string[] {
-  if (!(error instanceof Error) || depth > 5) return [];
-  const inner = error instanceof AggregateError ? error.errors.at(-1) : error.cause;
-  const own = (messageOf(error) || (systemCodeOf(error) ?? '')).replace(/\.$/, '');
-  return [...(own === '' ? [] : [own]), ...causesOf(inner, depth + 1)];
 }
