@@ -66,6 +66,14 @@ test("a member with other settings does not take away another's target", async (
   expect(await first.listed()).toEqual(['a=http://one/']);
 });
 
+test("a command's change outlasts the entry's deletion on one member after another", async () => {
+  const { start } = createCloud();
+  const setting = ['a=http://one/'];
+  await (await start(setting)).admin.set('a', { url: 'http://two/' });
+  for (const own of [[], setting, []])
+    expect(await (await start(own)).listed()).toEqual(['a=http://two/']);
+});
+
 test('a member that missed the announcement finds a new target at once, and a removal soon', async () => {
   const { start, clock } = createCloud();
   const [first, second] = [await start(), await start()];

@@ -99,7 +99,8 @@ export class TargetStore {
       const next = (row: StoredTarget | undefined): StoredTarget | undefined => {
         if (row?.setting === entry?.setting) return row;
         if (entry !== undefined) return entry;
-        return row?.definition && !row.followsSetting ? { definition: row.definition } : undefined;
+        // The digest stays, or a member that still has the entry would take it for a new one.
+        return row?.definition && !row.followsSetting ? row : undefined;
       };
       if (!isDeepStrictEqual(next(rows.get(name)), rows.get(name))) await this.write(name, next);
     }
