@@ -8,11 +8,12 @@
  */
 import { inParallel } from '#common';
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
+import { findEnrolment, reinstateEnrolment } from './authenticate/second-factor.ts';
 import type { IdentityCore, Tx } from './core.ts';
 import type { Fact, FactEntry, FactKind } from './facts/facts.ts';
 import { allFacts, epochsLogged, factsChangedSince, storedEpoch } from './facts/stored-facts.ts';
 import { keyPairOf, suspendedKeyType, withSuspender } from './rules/s3-keys.ts';
-import type { PasswordRow } from './tables.ts';
+import type { CredentialRow, PasswordRow } from './tables.ts';
 
 /** docs/formats/control-record.md */
 export interface RevocationStore {
@@ -32,6 +33,8 @@ const logged = [
   ...['assignment', 'membership', 'password', 'user_cutoff'],
 ] as const satisfies readonly FactKind[];
 type Logged = (typeof logged)[number];
+
+type LoggedUser = Fact<'user'> & { readonly second_factor?: readonly CredentialRow[] };
 
 const cursorId = 'epoch';
 const inFlightMax = 8;
@@ -91,9 +94,12 @@ export class RevocationLog {
 
   private async put([kind, key, facts]: FactEntry): Promise<void> {
     const { db, sealer } = this.core;
-    // The facts lack the hash.
+    // The facts lack the password's hash and the second factor.
+    const second_factor = kind === 'user' ? await findEnrolment(db, key) : undefined;
     const rows =
-      kind === 'password' ? await findRows(db, 'identity_password', { user_id: key }) : facts;
+      kind === 'password'
+        ? await findRows(db, 'identity_password', { user_id: key })
+        : facts.map((fact) => ({ ...fact, second_factor }));
     const id = `${kind}/${key}`;
     await this.records.put(id, { sealed: sealer.seal(purposeOf(id), JSON.stringify(rows)) });
   }
@@ -132,8 +138,10 @@ class Replay {
     }
   }
 
-  async user(id: string, [now]: readonly Fact<'user'>[]): Promise<void> {
+  async user(id: string, [now]: readonly LoggedUser[]): Promise<void> {
     const row = await findRow(this.db, 'identity_user', { id });
+    if (row && now?.second_factor && (await reinstateEnrolment(this.db, row, now.second_factor)))
+      this.note(id, 'keeps the second factor and the recovery codes as they were after the backup');
     if (row?.enabled !== 1 || now?.enabled === 1) return;
     await updateRows(this.db, 'identity_user', { id }, { enabled: 0 });
     await this.core.revokeUser(this.db, id);

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { systemClock } from '#common';
 import { decodeBase32, passcodesNow } from './authenticate/totp.ts';
+import type { RevocationStore } from './revocation-log.ts';
 import { authBody, call, textAt } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
 
@@ -105,4 +106,44 @@ test('an administrator gets no token without a factor, also after a reset', asyn
   await cloud.identity.secondFactors.remove(userId);
   expect((await logIn('eve', passcodeOf(secret))).status).toBe(401);
   expect((await byPassword('eve')).status).toBe(403);
+});
+
+test('the password alone cannot change itself, which would lock the user out', async () => {
+  const { userId } = await create('gus');
+  await create('hal');
+  const { secret } = await enrol('gus');
+  const change = async (login?: Awaited<ReturnType<typeof post>>) => {
+    const body = { user: { original_password: password, password: 'another passphrase' } };
+    const token = login && { token: String(login.headers['x-subject-token']) };
+    return (await call(cloud, 'POST', `/v3/users/${userId}/password`, { body, ...token })).status;
+  };
+  expect([await change(), await change(await byPassword('hal'))]).toEqual([403, 403]);
+  expect(await change(await logIn('gus', passcodeOf(secret)))).toBe(204);
+});
+
+test('a restore neither removes a newer factor, nor brings back a used recovery code', async () => {
+  const records = new Map<string, Parameters<RevocationStore['put']>[1]>();
+  const store: RevocationStore = {
+    find: async (id) => records.get(id),
+    put: async (id, value) => void records.set(id, value),
+    async *ids() {
+      yield* records.keys();
+    },
+  };
+  const log = cloud.identity.revocationLog(store);
+  const { userId } = await create('ida');
+  await log.store();
+  const { secret, codes } = await enrol('ida');
+  await log.store();
+  const [used = '', unused = ''] = codes;
+  expect((await logIn('ida', used)).status).toBe(201);
+  await log.store();
+  // The database is now as it was before the enrolment.
+  await cloud.identity.secondFactors.remove(userId);
+  await log.replay();
+  expect((await byPassword('ida')).status).toBe(401);
+  expect((await logIn('ida', used)).status).toBe(401);
+  for (const passcode of [unused, passcodeOf(secret)])
+    expect((await logIn('ida', passcode)).status).toBe(201);
+  expect(log.replayed).toMatchObject([{ id: userId, result: expect.stringContaining('factor') }]);
 });

@@ -188,10 +188,17 @@ export class Authenticator {
     return user.id;
   }
 
-  /** Verifies the password for a password change, even if it has expired. */
-  async proveForChange(userId: string, password: string): Promise<ProvenUser> {
+  /**
+   * Verifies the password for a password change. A user with a second factor must also be the
+   * caller, unless the password has expired and so gives no token.
+   */
+  async proveForChange(userId: string, password: string, callerId?: string): Promise<ProvenUser> {
     const { user, cutoffUs } = await this.passwords.prove({ id: userId }, password, 'change it');
     if (missingFactors(user, ['password']).length === 0) await this.passwords.noteSuccess(user);
+    else if (callerId !== user.id && !(await this.passwords.hasExpired(user)))
+      throw forbidden(
+        `User ${user.name} has a second factor. Log in with it, and then change the password.`,
+      );
     return { user, cutoffUs };
   }
 

@@ -105,6 +105,11 @@ export class PasswordAuthenticator {
     throw identityFailure('unauthorized');
   }
 
+  async hasExpired(user: UserRow): Promise<boolean> {
+    const [stored] = await passwordsOf(this.core.db, user.id);
+    return stored !== undefined && this.isExpired(user, stored);
+  }
+
   private isExpired(user: UserRow, stored: PasswordRow): boolean {
     if (stored.expires_at_us === null || hasOption(user, 'ignore_password_expiry')) return false;
     return stored.expires_at_us <= this.core.clock.earliestUs();

@@ -11,10 +11,11 @@ import { parseExtra } from '../resources/fields.ts';
 import { users } from '../resources/rows.ts';
 import { assignmentsOfUser } from '../rules/roles.ts';
 import { purposeOf, secretOf } from '../rules/s3-keys.ts';
-import type { UserRow } from '../tables.ts';
+import type { CredentialRow, UserRow } from '../tables.ts';
 import { randomBase32 } from './totp.ts';
 
 const recoveryType = 'totp-recovery';
+const factorTypes = ['totp', recoveryType];
 const recoveryCodeCount = 10;
 const recoveryCodeLength = 16;
 /** Programs keep their application credentials. */
@@ -66,8 +67,7 @@ export class SecondFactors {
   /** Also removes a factor and rules that were set through Keystone's API. */
   remove(userId: string): Promise<void> {
     return this.core.change(async (transaction) => {
-      for (const type of ['totp', recoveryType])
-        await deleteRows(transaction, 'identity_credential', { user_id: userId, type });
+      await deleteFactor(transaction, userId);
       await setRules(transaction, await users.get(transaction, userId), undefined);
     });
   }
@@ -90,6 +90,7 @@ export class SecondFactors {
         .filter((one) => one !== digest);
       const sealed_blob = core.sealer.seal(purposeOf(row.id), rest.join(' '));
       await updateRows(transaction, 'identity_credential', { id: row.id }, { sealed_blob });
+      await writeUser(transaction, await users.get(transaction, userId));
       return true;
     });
   }
@@ -128,5 +129,42 @@ async function setRules(transaction: Tx, user: UserRow, given: string[][] | unde
   } = parseExtra(user.options);
   const mfa = given && { multi_factor_auth_enabled: true, multi_factor_auth_rules: given };
   const options = JSON.stringify({ ...others, ...mfa });
-  await updateRows(transaction, 'identity_user', { id: user.id }, { options });
+  await writeUser(transaction, { ...user, options });
+}
+
+/** Writing the name puts the user into the change log, from which the revocation log learns. */
+async function writeUser(transaction: Tx, { id, name, options }: UserRow) {
+  await updateRows(transaction, 'identity_user', { id }, { name, options });
+}
+
+async function deleteFactor(transaction: Tx, userId: string) {
+  for (const type of factorTypes)
+    await deleteRows(transaction, 'identity_credential', { user_id: userId, type });
+}
+
+/** The credentials of an enrolment that is in force. Undefined for any other kind of factor. */
+export async function findEnrolment(
+  db: Tx | IdentityCore['db'],
+  userId: string,
+): Promise<CredentialRow[] | undefined> {
+  const all = await findRows(db, 'identity_credential', { user_id: userId });
+  if (!factorTypes.every((type) => all.some((row) => row.type === type))) return undefined;
+  const user = await users.find(db, userId);
+  if (user === undefined || factorRulesOf(user).length === 0) return undefined;
+  return all.filter(({ type }) => factorTypes.includes(type));
+}
+
+/** Puts back what `findEnrolment` has returned. False if the user has just that. */
+export async function reinstateEnrolment(
+  transaction: Tx,
+  user: UserRow,
+  rows: readonly CredentialRow[],
+): Promise<boolean> {
+  const present = (await findEnrolment(transaction, user.id)) ?? [];
+  const blobs = new Set(present.map((row) => row.sealed_blob));
+  if (rows.every((row) => blobs.has(row.sealed_blob))) return false;
+  await deleteFactor(transaction, user.id);
+  for (const row of rows) await insertRows(transaction, 'identity_credential', row);
+  if (factorRulesOf(user).length === 0) await setRules(transaction, user, rules);
+  return true;
 }

@@ -292,7 +292,8 @@ function passwordRoute(core: IdentityCore, authenticator: Authenticator): Route<
     handle: async (request) => {
       const id = parameter(request, 'user_id');
       const { original_password: original, password } = request.body.user;
-      const { user, cutoffUs } = await authenticator.proveForChange(id, original);
+      const callerId = request.caller?.userId;
+      const { user, cutoffUs } = await authenticator.proveForChange(id, original, callerId);
       refuseWeak(core, password);
       await refuseOwnChange(core, user, password);
       const hash = await core.passwords.hash(password);
