@@ -33,8 +33,12 @@ export const readNewPassphrase = async (input: Input, questions: Questions): Pro
   newPassphrase(await readNew(input, questions, { what: 'passphrase', twice: true }));
 
 /** An existing one, from a terminal. */
-export const askPassword = async (input: Input, questions: Questions): Promise<string> =>
-  unlessEmpty(await prompt(input, questions, { label: 'Password', twice: false }), 'password');
+export const askPassword = async (
+  input: Input,
+  questions: Questions,
+  label = 'Password',
+): Promise<string> =>
+  unlessEmpty(await prompt(input, questions, { label, twice: false }), label.toLowerCase());
 
 /**
  * `open` gets the readings of an existing passphrase: today's, and those of earlier releases. They

@@ -141,16 +141,28 @@ export function fieldOf<T extends TSchema>(reply: unknown, key: string, schema: 
   throw new Failure('invalid', 'bad-response', message);
 }
 
-async function logIn({ identityUrl, auth }: Credentials, transport: Transport): Promise<Login> {
-  try {
-    const sent = { method: 'POST', body: { auth }, ...transport } as const;
-    const { json, headers } = await exchange(`${identityUrl}/auth/tokens`, sent);
-    return { ...fieldOf(json, 'token', token), id: String(headers['x-subject-token']) };
-  } catch (cause) {
-    if (!isFailure(cause)) throw cause;
-    const message = `Cannot log in at ${identityUrl}: ${cause.message.replace(/\.$/, '')}. Check that the cloud runs, and load its current openrc`;
-    throw new Failure(cause.kind, 'login-failed', message, { cause });
+async function logIn(credentials: Credentials, transport: Transport): Promise<Login> {
+  const { identityUrl, auth, withSecondFactor } = credentials;
+  const post = async (auth: object): Promise<Login | Failure> => {
+    try {
+      const sent = { method: 'POST', body: { auth }, ...transport } as const;
+      const { json, headers } = await exchange(`${identityUrl}/auth/tokens`, sent);
+      return { ...fieldOf(json, 'token', token), id: String(headers['x-subject-token']) };
+    } catch (error) {
+      if (isFailure(error)) return error;
+      throw error;
+    }
+  };
+  let result = await post(auth);
+  let remedy = 'Check that the cloud runs, and load its current openrc';
+  // An administrator who must enrol gets 403.
+  if (isFailure(result) && ['auth-receipt', 'http-403'].includes(result.code)) {
+    const second = await withSecondFactor?.(result.code === 'auth-receipt');
+    if (second !== undefined) [result, remedy] = [await post(second), 'Try a new passcode'];
   }
+  if (!isFailure(result)) return result;
+  const message = `Cannot log in at ${identityUrl}: ${result.message.replace(/\.$/, '')}. ${remedy}`;
+  throw new Failure(result.kind, 'login-failed', message, { cause: result });
 }
 
 interface Sent extends Transport {
@@ -181,6 +193,8 @@ async function exchange(url: string, sent: Sent, tokenId?: string) {
     const isJson = text !== '' && String(response.headers['content-type']).includes('json');
     const json: unknown = isJson ? JSON.parse(text) : undefined;
     if (status < 300) return { json, headers: response.headers };
+    if (response.headers['openstack-auth-receipt'] !== undefined)
+      throw new Failure('denied', 'auth-receipt', "The user's rules demand a further factor");
     const kind = kinds[status] ?? (status < 500 ? 'invalid' : 'unreachable');
     const message = messageIn(json) ?? text.slice(0, 1_000).replace(/\s+/g, ' ').trim();
     throw new Failure(kind, `http-${status}`, message || `${method} ${url} returned ${status}`);
