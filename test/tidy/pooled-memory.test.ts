@@ -30,9 +30,9 @@ const bare: Record<string, readonly [number, string]> = {
   'storage-node/log/group-buffer.ts': [1, 'is written to the local log'],
   'storage-node/log/tail-writer.ts': [1, 'is cleared'],
   'storage-node/log/walk-log.ts': [1, checksummed],
+  'storage-node/store/bad-sectors.ts': [1, staysHere],
   'storage-node/store/blobs/blobs.ts': [1, checksummed],
   'storage-node/store/rows/row-records.ts': [1, checksummed],
-  'storage-node/store/scrub.ts': [1, staysHere],
 };
 
 test('no other code takes bare memory from a pool', () => {

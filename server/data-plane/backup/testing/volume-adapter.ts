@@ -13,6 +13,7 @@ export function adapterOf(
 ) {
   const keys = { get: async () => Buffer.alloc(32, 1), hasFile: () => false };
   const gateway = { volumes, keys, iscsiAttachments: async () => [], restoreIscsi };
-  const plane = { gateway, cluster: volumes.options, salt, masterKeys: salt, control: { call } };
+  const masterKeys = { chain: () => [salt] };
+  const plane = { gateway, cluster: volumes.options, masterKeys, control: { call } };
   return cloudVolumes(partial(plane), { random: seededRandom(1) });
 }
