@@ -37,7 +37,7 @@ const entries = [
   'core/state/sqlite/thread.ts',
   'common/mounts/link/link-main.ts',
   'common/work/task-thread.ts',
-  'proxy/s3/notify/transports/delivery-thread.ts',
+  'proxy/s3/notify/transports/delivery-main.ts',
   'server/member/copier-main.ts',
   'server/planes/control-plane-main.ts',
   'server/workers/indexes/index-main.ts',

@@ -1,6 +1,6 @@
 /**
- * Runs a target's library in a thread of its own. Kafka's library throws out of the callbacks of its
- * sockets, as when a topic returns with fewer partitions, and that ends the thread in which it runs.
+ * Runs a target's library in a thread of its own. Kafka's library throws out of its sockets'
+ * callbacks, as when a topic returns with fewer partitions, and that ends the thread it runs in.
  * Here it fails only the target's deliveries in progress, and the next one starts a new thread.
  */
 
@@ -28,7 +28,7 @@ export function inOwnThread(definition: TargetDefinition): Transport {
     const { Piscina } = await import('piscina');
     if (isClosed) throw closed();
     thread ??= new Piscina<Delivery, Outcome>({
-      filename: fileURLToPath(new URL('./delivery-thread.ts', import.meta.url)),
+      filename: fileURLToPath(new URL('./delivery-main.ts', import.meta.url)),
       name: 'deliver',
       workerData: definition,
       minThreads: 0,
