@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { duplexPair, pipeline } from 'node:stream';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { systemNet as net, systemClock } from '#common';
+import { ExportDevice } from '#common/mounts/export-device';
 import { openExport } from '#common/mounts/link/gateway-connection';
 import { Link } from '#common/mounts/link/link';
 import { LinkDaemon } from '#common/mounts/link-daemon';
@@ -143,8 +144,11 @@ test('a link that has the only copy of a write is not stopped during an outage',
     isDown = true;
     for (const socket of [peer.socket, ...sockets]) socket.destroy();
     await loseMemory();
-    for (let attempt = 0; attempt < 2; attempt++)
-      await expect(link.stop()).rejects.toEqual(withCode('mount-busy'));
+    await expect(link.stop()).rejects.toEqual(withCode('mount-busy'));
+    // Kubernetes repeats the call, when only the link is left of the device.
+    const device = new ExportDevice(link.folder, clock);
+    expect(device.isDead).toBe(true);
+    await expect(device.detach({ evenInUse: true })).rejects.toEqual(withCode('mount-busy'));
     isDown = false;
     await until(() => !link.isRunning);
     await link.stop();

@@ -159,14 +159,17 @@ export class ExportDevice {
     signalProcess(this.link.pid, 'SIGKILL');
   }
 
-  /** Undoes whatever part of `attach` has happened. Without `force`, a device in use stays. */
-  async detach({ force = false } = {}): Promise<void> {
+  /**
+   * Undoes whatever part of `attach` has happened. A device in use stays, unless an option is set.
+   * Only `force` drops the link's unflushed writes. A refusal for them leaves the device dead.
+   */
+  async detach({ force = false, evenInUse = false } = {}): Promise<void> {
     if (!fs.existsSync(this.folder)) return;
     for (const device of this.loops)
       if (needsDetaching(device)) await runTool(['losetup', '--detach', device], waiting);
     // A loop device outlasts its detachment while a mount uses it, as in a container.
     const polling = { clock: this.clock, everyMs: 20, limitMs: releaseMs };
-    if (!force && !(await pollUntil(polling, () => this.loops.length === 0))) {
+    if (!force && !evenInUse && !(await pollUntil(polling, () => this.loops.length === 0))) {
       const { path, whyWaiting } = this;
       if (whyWaiting !== undefined) throw writesWait(`${path}`, whyWaiting);
       const message = `The file system on ${path} is still mounted elsewhere, as in a container. Unmount it there and repeat this command, or run sync and add --force`;
@@ -229,11 +232,13 @@ export class ExportDevice {
   private async stop({ force }: { readonly force: boolean }): Promise<void> {
     const { kernelDevice } = this;
     if (kernelDevice !== undefined) await runTool(['nbd-client', '-d', kernelDevice], waiting);
+    // If the link refuses to stop, another mount may have the number before the next attempt.
+    fs.rmSync(join(this.folder, 'device'), { force: true });
     if (!force) await this.file.leave();
     await this.link.stop({ force });
     await this.file.close();
     await this.link.remove();
-    for (const name of ['device', 'loop', 'grown', 'formatting'])
+    for (const name of ['loop', 'grown', 'formatting'])
       fs.rmSync(join(this.folder, name), { force: true });
   }
 }

@@ -42,7 +42,7 @@ export async function stageVolume(parts: NodeParts, staged: Staged, { mount }: V
     await takeIntoUse(parts, { ...staged, exportId }, mount);
   } catch (error) {
     // Kubernetes does not unstage after a final error.
-    if (mountsOf(device.path).length === 0) await device.detach({ force: device.isDead });
+    if (mountsOf(device.path).length === 0) await device.detach({ evenInUse: device.isDead });
     throw error;
   }
   if (mount === null || mountAt(path)?.isReadOnly !== false) return;
@@ -118,5 +118,5 @@ export async function unstageVolume({ volumeId, device, path }: Staged): Promise
     throw new Failure('conflict', 'volume-in-use', message);
   }
   await unmount(path);
-  await device.detach({ force: device.isDead });
+  await device.detach({ evenInUse: device.isDead });
 }
