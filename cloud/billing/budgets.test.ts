@@ -76,4 +76,5 @@ test('a budget of all projects counts their costs, for administrators only', asy
   expect((await call('member', `budgets/${id}`)).status).toBe(404);
   await budgetWatch(core).step(new AbortController().signal);
   expect(told).toMatchObject([{ type: 'budget.spent', projectId: 'own', resource: { id } }]);
+  expect(told[0]?.payload).toEqual({ name: 'all', percent: 100 });
 });

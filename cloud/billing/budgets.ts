@@ -83,6 +83,8 @@ async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): P
     ...(foreseen && !before.foreseen && percent < 100 ? ['budget.foreseen'] : []),
   ];
   if (news.length === 0) return;
+  // Every member of the project reads its events, and may not learn what the others spend.
+  const amounts = budget.all_projects !== 1 && { amount: budget.amount, ...spendingView(spending) };
   await core.changeWithEvents(async (tx, emit) => {
     const { numUpdatedRows } = await tx
       .updateTable('billing_budget')
@@ -97,7 +99,7 @@ async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): P
         type,
         resource: { type: 'budget', id: budget.id },
         projectId: budget.project_id,
-        payload: { name: budget.name, amount: budget.amount, percent, ...spendingView(spending) },
+        payload: { name: budget.name, percent, ...amounts },
       });
   });
 }
