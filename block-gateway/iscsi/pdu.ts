@@ -76,7 +76,10 @@ export function newHeader(code: number, taskTag: number, flags = finalFlag): Buf
 export const protocolFailure = (reason: string): Failure =>
   new Failure('invalid', 'iscsi-protocol', `The iSCSI initiator ${reason}. Check its settings`);
 
-/** Splits a stream into PDUs, without copying their data. */
+/** Each piece costs some 200 bytes of memory for as long as its command waits. */
+const piecesMax = 32;
+
+/** Splits a stream into PDUs. Their data is copied only if it has arrived in many pieces. */
 export class PduReader {
   dataBytesMax = defaultSegmentBytes;
   readonly input = new ByteQueue();
@@ -96,6 +99,6 @@ export class PduReader {
     input.takePieces(extraBytes);
     const data = input.takePieces(dataBytes);
     input.takePieces(paddingOf(dataBytes));
-    return { header, data };
+    return { header, data: data.length > piecesMax ? [Buffer.concat(data)] : data };
   }
 }
