@@ -35,6 +35,8 @@ export interface LoginParts {
 export interface Admission {
   /** Discovery has none. */
   readonly source: TargetSource | undefined;
+  /** The name that all paths of a host share. */
+  readonly initiator: string;
   /** The initiator's name and ISID, and the target. */
   readonly nexus: string;
   readonly limits: Limits;
@@ -65,6 +67,7 @@ export class Login {
   private readonly parts: LoginParts;
   private readonly limits = defaultLimits();
   private stage: number | undefined;
+  private initiator = '';
   private nexus: string | undefined;
   private source: TargetSource | undefined;
   private hasChosenChap = false;
@@ -117,7 +120,8 @@ export class Login {
     if (this.stage !== stage.fullFeature) return void confirm();
     // The session's handle is never looked up, since a session has one connection.
     header.writeUInt16BE(1 + this.parts.random.below(0xffff), 14);
-    return { source: this.source, nexus: this.nexus ?? '', limits: this.limits, confirm };
+    const { source, initiator, nexus = '', limits } = this;
+    return { source, initiator, nexus, limits, confirm };
   }
 
   private checkHeader(request: Pdu): void {
@@ -160,7 +164,8 @@ export class Login {
       if (name === '' || name.length > nameBytesMax) throw this.refusal('parameter');
       return name.toLowerCase();
     };
-    const initiator = `${nameOf('InitiatorName')},i,0x${header.toString('hex', 8, 14)}`;
+    this.initiator = nameOf('InitiatorName');
+    const port = `${this.initiator},i,0x${header.toString('hex', 8, 14)}`;
     const type = keys.get('SessionType') ?? 'Normal';
     if (type === 'Discovery') this.isAuthenticated = true;
     else if (type !== 'Normal') throw this.refusal('sessionType');
@@ -168,7 +173,7 @@ export class Login {
       this.source = await this.parts.find(nameOf('TargetName'));
       if (this.source === undefined) throw this.refusal('target');
     }
-    this.nexus = `${initiator} ${this.source?.key ?? ''}`;
+    this.nexus = `${port} ${this.source?.key ?? ''}`;
   }
 
   /** Each request must take the next step of section 12.1.3. */

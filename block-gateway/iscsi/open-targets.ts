@@ -2,7 +2,7 @@
  * The targets that have sessions at this gateway:
  *   1. The first login opens a channel to the volume, which all sessions of the target share. Its
  *      first write supersedes the channels at other members (`../volumes/holder/sessions.ts`).
- *   2. The channel ends with the last session. After a logout, that gives the volume back.
+ *   2. The channel ends with the last session. That gives the volume back if every host logged out.
  *   3. The sessions end with the channel, so that initiators log in again and resend.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -26,7 +26,12 @@ interface OpenTarget {
   readonly source: TargetSource;
   readonly channel: VolumeChannel;
   readonly sessions: Set<Session>;
+  /** The initiators whose latest session to end had no logout. They may still cache data. */
+  readonly hungUp: Set<string>;
 }
+
+/** A set of this size stays as it is, so its channel ends with a hang-up. */
+const hungUpMax = 1024;
 
 export class OpenTargets {
   private readonly parts: OpenTargetsParts;
@@ -90,14 +95,14 @@ export class OpenTargets {
   }
 
   private add(source: TargetSource, channel: VolumeChannel): OpenTarget {
-    const target = { source, channel, sessions: new Set<Session>() };
+    const target = { source, channel, sessions: new Set<Session>(), hungUp: new Set<string>() };
     this.open.set(source.key, target);
     void channel.ended.then(() => this.close(target));
     return target;
   }
 
   private begin(target: OpenTarget, connection: Connection, admission: NormalAdmission): void {
-    const { channel: device, sessions, source } = target;
+    const { channel: device, sessions, source, hungUp } = target;
     const { serial, key } = source;
     const unitKey = source.isShared && !source.readOnly ? serial : key;
     const unit = this.units.getOrInsertComputed(unitKey, () => new LogicalUnit(serial));
@@ -111,7 +116,9 @@ export class OpenTargets {
       sessions.delete(session);
       unit.leave(session);
       if (unit.initiators.size === 0) this.units.delete(unitKey);
-      if (sessions.size === 0) this.close(target, session.hasLoggedOut);
+      if (hungUp.size < hungUpMax)
+        hungUp[session.hasLoggedOut ? 'delete' : 'add'](admission.initiator);
+      if (sessions.size === 0) this.close(target, hungUp.size === 0);
     });
     admission.confirm();
     connection.serveWith((pdu) => session.receive(pdu));

@@ -5,7 +5,7 @@ import { until } from '#common/testing/until';
 import { blockCdb, encode, RawInitiator, startIscsiFixture } from '../testing/raw-initiator.ts';
 import { commandWindow } from './connection.ts';
 import { pingMs, pingsMissedMax } from './liveness.ts';
-import { field, newHeader, opcode, opcodeOf, type Pdu, taskTagOf } from './pdu.ts';
+import { field, newHeader, opcode, opcodeOf, type Pdu, PduReader, taskTagOf } from './pdu.ts';
 import { packed, transferBytesMax } from './scsi/command.ts';
 import { unitBytesMax, unitTasksMax } from './scsi/logical-unit.ts';
 import { sense, status } from './scsi/sense.ts';
@@ -118,6 +118,26 @@ test('a target holds its volume from a write to the last logout, and is fenced a
   expect(await fenced.read(0)).toBe(3);
   await fixture.volumes.detach(fixture.id, 'iscsi');
   await fenced.closed();
+});
+
+test("a logout makes up for a lost path of its host, and not for another host's", async () => {
+  const loseThenLogOut = async (names: object) => {
+    const [lost, last] = [await RawInitiator.logIn(fixture.target, 1, {}, names), await logIn(2)];
+    await lost.write(0, 1);
+    lost.socket.end();
+    await lost.closed();
+    await last.next(last.send(opcode.logout));
+  };
+  await loseThenLogOut({});
+  await until(async () => expect(await holders()).toEqual([]));
+  await loseThenLogOut({ InitiatorName: 'iqn.2004-10.org.example:other' });
+  await until(async () => expect(await holders()).toMatchObject([{ hasHungUp: true }]));
+});
+
+test('data that arrives byte by byte is kept in one piece', () => {
+  const [reader, data] = [new PduReader(), seededRandom(1).bytes(512)];
+  for (const byte of encode(newHeader(opcode.command, 1), data)) reader.input.push(Buffer.of(byte));
+  expect(reader.next()?.data).toEqual([data]);
 });
 
 test('an aborted write has no effect and no status, and a reset reaches all sessions', async () => {

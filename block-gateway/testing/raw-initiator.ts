@@ -113,9 +113,9 @@ export class RawInitiator {
   }
 
   /** Also clears the new session's unit attention. */
-  static async logIn(target: IscsiTarget, isid = 1, keys = {}): Promise<RawInitiator> {
+  static async logIn(target: IscsiTarget, isid = 1, keys = {}, names = {}): Promise<RawInitiator> {
     const initiator = await RawInitiator.connect(target);
-    await initiator.exchange(loginRequest(0x81, RawInitiator.names(target), isid));
+    await initiator.exchange(loginRequest(0x81, { ...RawInitiator.names(target), ...names }, isid));
     const challenge = await initiator.exchange(loginRequest(0, { CHAP_A: '7,5' }, isid));
     await initiator.exchange(loginRequest(0x81, chapKeys(challenge.keys, target), isid));
     await initiator.exchange(loginRequest(0x87, keys, isid));
