@@ -80,8 +80,9 @@ export async function writeKeyOf(
 ): Promise<WriteKey | undefined> {
   const requested = requestedEncryption(request.head);
   // A bucket's own key was checked when it was set, perhaps in another region.
-  if (requested?.kind === 'aws:kms' && requested.keyName !== undefined)
-    await services.objects.keys.checkExists(requested.keyName);
+  const keyName = requested?.kind === 'aws:kms' ? requested.keyName : undefined;
+  if (keyName !== undefined && keyName !== documentOf(encryptionDocument, container)?.keyId)
+    await services.objects.keys.checkExists(keyName);
   const encryption = requested ?? defaultEncryptionOf(container);
   if (
     encryption?.kind === 'SSE-C' &&

@@ -263,6 +263,7 @@ export class Migrations {
     const ledger = new ItemLedger(this.records, migration, await this.records.items(migration));
     const api = new OwnApi(admin.send);
     const { account, follows, bytesPerSecond } = migration;
+    const createKey = (key: string) => objects.keys.makeKey(key);
     const buckets = await minio.buckets();
     await inParallel(buckets, bucketsInFlightMax, async (name) => {
       const documents = await readDocuments(minio, name);
@@ -278,7 +279,8 @@ export class Migrations {
       await ledger.take({
         ...{ kind: 'bucket', name, ...comparable(documents) },
         findConflict: () => findBucketConflict(objects.internals.context, request),
-        apply: () => takeBucket({ api, hasTrustedProxies, startImport }, name, documents),
+        apply: () =>
+          takeBucket({ api, hasTrustedProxies, startImport, createKey }, name, documents),
       });
     });
     const withDocuments = (turnOff: typeof revokePublicAccess) => async (name: string) => {

@@ -15,11 +15,14 @@ export interface BucketParts {
   readonly api: OwnApi;
   readonly hasTrustedProxies: boolean;
   startImport(): Promise<void>;
+  /** Creates a data key, unless it exists. */
+  createKey(name: string): Promise<unknown>;
 }
 
 const anonymousOnly = 'MinIO:anonymous-only';
 const ignoringPublicAcls =
   '<PublicAccessBlockConfiguration><IgnorePublicAcls>true</IgnorePublicAcls></PublicAccessBlockConfiguration>';
+const kmsKeyElement = /<KMSMasterKeyID>(?:arn:aws:kms:)?([\w./:@=+-]{1,244})</;
 const ownKeyEncryption =
   '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
 
@@ -37,7 +40,7 @@ export async function readDocuments(
 
 /** Returns why the bucket was left, or the rules that were. */
 export async function takeBucket(
-  { api, hasTrustedProxies, startImport }: BucketParts,
+  { api, hasTrustedProxies, startImport, createKey }: BucketParts,
   bucket: string,
   documents: BucketDocuments,
 ): Promise<string | string[]> {
@@ -65,6 +68,9 @@ export async function takeBucket(
   // It applies to the copies, so it comes before the import.
   await put('encryption', encryption && ownKeyEncryption);
   if (encryption?.includes('aws:kms')) notes.push("It is encrypted with SSE-S3, not a KMS's key.");
+  // Its clients may name the key in their requests, with or without MinIO's prefix.
+  const [, key] = kmsKeyElement.exec(encryption ?? '') ?? [];
+  if (key !== undefined) for (const name of [key, `arn:aws:kms:${key}`]) await createKey(name);
   try {
     await startImport();
   } catch (error) {

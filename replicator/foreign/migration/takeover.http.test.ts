@@ -244,8 +244,9 @@ test("MinIO's users do not get a built-in policy that Pileus has changed", async
   expect(await reads('ann')).toBe('');
 });
 
+const createKey = (name: string) => world.objects.keys.makeKey(name);
 const takeOpen = (documents: BucketDocuments, startImport = async () => {}) =>
-  takeBucket({ api, hasTrustedProxies: false, startImport }, 'open', documents);
+  takeBucket({ api, hasTrustedProxies: false, startImport, createKey }, 'open', documents);
 const strangerGets = async () => (await fetch(`${world.endpoint}/open/a`)).status;
 
 test('a public default bucket is private before its objects arrive', async () => {
@@ -259,6 +260,18 @@ test('a migrated bucket accepts and ignores a public ACL, as it did in MinIO', a
   expect(await takeOpen({})).toEqual([]);
   const upload = { method: 'PUT', path: '/open/a', headers: { 'x-amz-acl': 'public-read' } };
   expect([(await send(world, upload)).status, await strangerGets()]).toEqual([200, 403]);
+});
+
+test('the clients of a migrated bucket can still name its KMS key, but no other', async () => {
+  const rule = '<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>hr</KMSMasterKeyID>';
+  await takeOpen({ encryption: rule });
+  const statuses = [];
+  for (const key of ['hr', 'arn:aws:kms:hr', 'rh']) {
+    const sse = 'x-amz-server-side-encryption';
+    const headers = { [sse]: 'aws:kms', [`${sse}-aws-kms-key-id`]: key };
+    statuses.push((await send(world, { method: 'PUT', path: '/open/a', headers })).status);
+  }
+  expect(statuses).toEqual([200, 200, 400]);
 });
 
 test("a bucket that is made private loses MinIO's policy, but not the operator's", async () => {

@@ -7,6 +7,7 @@ import { type S3TestServer, startS3TestServer } from '../s3-test-server.ts';
 let world: S3TestServer;
 beforeAll(async () => {
   world = await startS3TestServer({ s3: { baseDomains: 's3.test' } });
+  for (const name of ['key-1', 'key-2']) await world.objects.keys.makeKey(name);
 });
 afterAll(() => world.close());
 
