@@ -36,6 +36,16 @@ async function filled() {
       refs.push({ container, name: 'o', text, info });
     }
   }
+  const { container: before } = await service.containers.create({ account, name: 'late' });
+  const write = async (container: typeof before, text: string) => {
+    const request = { container, name: 'o', body: Buffer.from(text), metadata: { text } };
+    const encryption = await service.encryption.forWrite(how);
+    const { info } = await service.objects.put({ ...request, encryption });
+    refs.push({ container, name: 'o', text, info });
+  };
+  await write(before, 'null version');
+  const enable = () => ({ system: { versioning: 'enabled' } });
+  await write(await service.containers.update(before, enable), 'its successor');
   const { container } = await service.containers.create({ account, name: 'open' });
   const { fields: system } = await service.encryption.forWrite(how);
   const { uploadId } = await service.uploads.create({ container, name: 'u' }, { system });
