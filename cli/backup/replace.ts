@@ -6,6 +6,7 @@ import { Failure, systemFiles } from '#common';
 import { ifThere } from '#common/if-there';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
+import { scrubFiles } from '#membership/folder/file-copies';
 import { findMemberId } from '#membership/folder/member-id';
 import { newSiteMarkerPath, restoreMarkerPath } from '#membership/folder/restore-marker';
 import { listKeyFiles } from '#membership/keys/key-files';
@@ -38,7 +39,7 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(systemFiles, marker, '');
   if (staysMember(folder, restored)) return replaceDatabase(folder, restored);
-  if (!isNewSite && haveSameKey(folder, restored)) keepNewerKeys(folder, restored);
+  if (!isNewSite) keepNewerKeys(folder, restored);
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
   const lost = isNewSite ? fs.readdirSync(folder.root).filter((name) => ofLostSite.test(name)) : [];
@@ -92,7 +93,11 @@ export function getCluster(restored: DataFolder): ClusterFile {
 
 /** The disks may be sealed under a master key that is newer than the backup. */
 function keepNewerKeys(folder: DataFolder, restored: DataFolder): void {
-  for (const { path } of listKeyFiles(folder))
+  const keyFiles = listKeyFiles(folder);
+  // The copies from which a damaged key is restored are about to be moved aside.
+  if (keyFiles.length > 0) scrubFiles(folder);
+  if (!haveSameKey(folder, restored)) return;
+  for (const { path } of keyFiles)
     if (!fs.existsSync(restored.path(path)))
       writePrivate(systemFiles, restored.path(path), fs.readFileSync(folder.path(path)));
 }

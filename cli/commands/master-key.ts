@@ -21,9 +21,8 @@ function showCommand(): Command {
         ? 'No former key opens a stored key.'
         : `The replacement has not ended: ${pending}.`;
     const lines = [`The master key ${id} is number ${generation}. ${whereKept(state)}`];
-    print(
-      options.json === true ? state : [...lines, ...(generation > 1 ? [progress] : [])].join('\n'),
-    );
+    if (generation > 1 || pending !== undefined) lines.push(progress);
+    print(options.json === true ? state : lines.join('\n'));
   });
 }
 
@@ -50,9 +49,10 @@ function exportCommand(): Command {
 }
 
 export function masterKeyCommand(): Command {
+  const hint = `(for the keys of objects, use \`${commandName} data-key show\` and \`${commandName} data-key rotate\`)`;
   return groupCommand('master-key', 'export or replace the key that seals all stored keys', [
-    showCommand(),
+    showCommand().showHelpAfterError(hint),
     exportCommand(),
     replaceCommand(),
-  ]);
+  ]).showHelpAfterError(hint);
 }

@@ -267,12 +267,8 @@ async function takeUsedDisks(
   await returning.writeFolderFromDisks(folder, key, choice);
   if (key === undefined) return;
   const { takeExportedKey } = await import('#membership/keys/unlock-keys');
-  const refusal = await takeExportedKey(folder, key);
-  if (refusal === undefined) return;
-  const again = 'pileus master-key replace FILE --vault URL --vault-token-file FILE';
-  warn([
-    `${refusal}. The data folder now has the master key in the clear. To let Vault wrap it, run \`${again}\``,
-  ]);
+  const warning = await takeExportedKey(folder, key);
+  if (warning !== undefined) warn([warning]);
 }
 
 /** The output of a detached cloud is a file beside the log, which nothing rotates. */

@@ -51,13 +51,18 @@ export function replaceCommand(): Command {
     .option('--no-vault', 'keep the new key in the data folder')
     .action(async (file: string, options: ReplaceOptions) => {
       const [folder, path] = [folderOf(options), resolve(file)];
-      const generation = keysOf(await begin(folder, path, vaultOf(options))).length;
+      const key = await begin(folder, path, vaultOf(options));
+      const generation = keysOf(key).length;
       noteKeyExported(folder);
       const state = await waitFor(500, async (line) => {
         const found = await call(folder, 'master-key-show');
         line.show(step(`Replacing the master key: ${found.pending ?? 'distributing it'},`));
         return found.generation >= generation && found.pending === undefined ? found : undefined;
       });
+      if (state.id !== idOf(key)) {
+        const message = `Another replacement ran at the same time, and ${path} lacks its key. Export all keys with \`pileus master-key export\``;
+        throw new Failure('conflict', 'wrong-key', message);
+      }
       const backups = await backupsWithFormerKey(folder);
       print(options.json === true ? { ...state, backups } : render(state, path, backups));
     });

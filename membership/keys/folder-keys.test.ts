@@ -80,3 +80,11 @@ test('a damaged file is refused, and the export repairs it', async () => {
   await takeExportedKey(folder, lineOf(8, 7));
   expect(keys.line()).toBe(lineOf(8, 7));
 });
+
+test('an outdated export is named as such, and adds no file', async () => {
+  const folder = emptyFolder();
+  fs.cpSync(new URL('golden', import.meta.url), folder.path('secrets'), { recursive: true });
+  for (const line of [lineOf(7), lineOf(8, 7)])
+    expect(await takeExportedKey(folder, line)).toContain('outdated');
+  expect(listKeyFiles(folder)).toHaveLength(2);
+});

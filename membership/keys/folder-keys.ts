@@ -12,6 +12,7 @@ import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import {
   ancestryOf,
   idOf,
+  isKeyLine,
   type KeyFile,
   type KeyLine,
   keyFilesAmong,
@@ -61,6 +62,12 @@ export class FolderKeys implements MasterKeys {
     return this.read()
       .chain.map((key) => key.toString('hex'))
       .join('-');
+  }
+
+  /** The line of the present key's file. After two replacements at once, `line` has both keys. */
+  presentLine(): KeyLine {
+    const [line = this.salt.toString('hex')] = this.read().lines.values();
+    return line;
   }
 
   /** The files that Vault has yet to unwrap. */
@@ -146,5 +153,9 @@ export class FolderKeys implements MasterKeys {
 export function findFolderKeys(folder: DataFolder, handoverKey?: Buffer): FolderKeys | undefined {
   const salt = ifThere(() => folder.files.readFileSync(folder.path('secrets', 'salt'), 'utf8'));
   if (salt === undefined) return undefined;
+  if (!isKeyLine(salt.trim())) {
+    const message = `${folder.path('secrets', 'salt')} is damaged. Run \`pileus up\`, which restores it from its copy`;
+    throw new Failure('corrupt', 'data-damaged', message);
+  }
   return new FolderKeys({ folder, salt: Buffer.from(salt.trim(), 'hex'), handoverKey });
 }

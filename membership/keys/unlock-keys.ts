@@ -16,18 +16,19 @@ export async function unlockKeys(
 }
 
 /**
- * Stores an exported key of this cloud, unless the folder can open that key already. Returns why
- * the key is in the clear now, if it was not before.
+ * Stores an exported key of this cloud, unless the folder can open that key already. Returns a
+ * warning if the export is outdated, or if the key is in the clear now and was not before.
  */
 export async function takeExportedKey(
   folder: DataFolder,
   line: KeyLine,
 ): Promise<string | undefined> {
-  if (!line.includes('-')) return undefined;
-  const files = listKeyFiles(folder);
-  const [newest] = files;
-  const id = idOf(line);
-  let refusal = newest?.id === id ? undefined : "The exported key is newer than the data folder's";
+  const [newest] = listKeyFiles(folder);
+  const [id, generation] = [idOf(line), ancestryOf(line).length];
+  if (newest !== undefined && newest.generation > generation)
+    return `The exported key is outdated, and was not used: the master key is now ${newest.id}. Name the file of the last \`pileus master-key replace\`, or a new export`;
+  if (generation === 1) return undefined;
+  let refusal = newest?.id === id ? undefined : 'The data folder lacked the exported key';
   if (newest?.id === id && newest.isWrapped)
     try {
       await unwrapFile(folder, newest);
@@ -36,11 +37,12 @@ export async function takeExportedKey(
       if (!isFailure(error) || error.kind === 'bug') throw error;
       refusal = error.message;
     }
-  // A former key is within the newer one, and the start does not need its file.
-  else if (newest?.id !== id && (newest?.generation ?? 0) > ancestryOf(line).length)
-    return undefined;
   writePrivate(folder.files, folder.path(pathOf(line, 'clear')), `${line}\n`);
-  return refusal;
+  const again = 'pileus master-key replace FILE --vault URL --vault-token-file FILE';
+  return (
+    refusal &&
+    `${refusal}. The data folder now has the master key in the clear. To let Vault wrap it, run \`${again}\``
+  );
 }
 
 async function unwrapFile(folder: DataFolder, file: KeyFile): Promise<KeyLine> {

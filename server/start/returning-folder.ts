@@ -20,6 +20,7 @@ import { fromDisksMarkerPath } from '#membership/folder/data-disk-markers';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { writeDevicesInUse } from '#membership/folder/devices-in-use';
+import { scrubFiles } from '#membership/folder/file-copies';
 import { linkDevices, setLink, staleText } from '#membership/folder/link-device';
 import { findMemberId, saveMemberId } from '#membership/folder/member-id';
 import { clearKeysIn, type KeyLine, keysOf, saltOf } from '#membership/keys/key-files';
@@ -119,8 +120,9 @@ export async function refuseUsedDisks(folder: DataFolder, { devices = [] }: Clou
 
 /** The command may be repeated, as a service unit does. */
 function checkOwnKey(folder: DataFolder, masterKey: KeyLine): void {
-  const salt = folder.files.readFileSync(folder.path('secrets', 'salt'), 'utf8');
-  if (salt.trim() === saltOf(masterKey)) return;
+  const isOwn = () =>
+    folder.files.readFileSync(folder.path('secrets', 'salt'), 'utf8').trim() === saltOf(masterKey);
+  if (isOwn() || (scrubFiles(folder).length > 0 && isOwn())) return;
   const message = `${folder.root} holds a cloud with another master key. Name a new or empty folder with --data`;
   throw new Failure('conflict', 'another-cloud', message);
 }

@@ -83,7 +83,7 @@ export class MasterKeyReplacement {
     const { masterKeys } = this.parts;
     const line = masterKeys.line();
     const [id, generation] = [idOf(line), ancestryOf(line).length];
-    const pending = generation === 1 ? undefined : await this.findPending(line);
+    const pending = generation === 1 ? await this.findMissing() : await this.findPending();
     return { id, generation, vault: await this.presentVault(), pending };
   }
 
@@ -104,7 +104,7 @@ export class MasterKeyReplacement {
     // A pass that fails starts again.
     this.pass = undefined;
     if (pass === undefined) {
-      if ((await this.findLack(line)) !== undefined) return 'idle';
+      if ((await this.findLack()) !== undefined) return 'idle';
       [this.pass, this.isPassClean, this.passId] = [this.staleRows(), true, idOf(line)];
       return 'busy';
     }
@@ -121,12 +121,17 @@ export class MasterKeyReplacement {
     return 'busy';
   }
 
-  /** A restored backup may be older than the key under which the disks are sealed. */
+  /** The data folder, or its backup, may lack the key under which the disks are sealed. */
   async checkNewest(): Promise<void> {
+    const missing = await this.findMissing();
+    if (missing !== undefined)
+      throw new Failure('missing', 'wrong-key', `The master key was replaced, and ${missing}`);
+  }
+
+  private async findMissing(): Promise<string | undefined> {
     const newest = await this.newest.find('newest');
-    if (newest === undefined || this.parts.masterKeys.holds(newest.id)) return;
-    const message = `The master key was replaced after this backup, and the disks need the key ${newest.id}. Start with its export: pileus up --master-key FILE`;
-    throw new Failure('missing', 'wrong-key', message);
+    if (newest === undefined || this.parts.masterKeys.holds(newest.id)) return undefined;
+    return `the disks need the key ${newest.id}, which the data folder lacks. Start with its export: \`pileus up --master-key FILE\``;
   }
 
   private holders(): KeyHolders {
@@ -153,6 +158,8 @@ export class MasterKeyReplacement {
     const holders = this.holders().list();
     const { unlockKeys } = await import('#membership/keys/unlock-keys');
     await unlockKeys(this.parts.folder, this.parts.masterKeys, this.context.random);
+    // The new export would lack a key that the disks need, and would take the place of its export.
+    await this.checkNewest();
     const vault = chosen === undefined ? await this.presentVault() : chosen;
     const wrapped = vault
       ? await (await import('#membership/keys/vault')).wrapKey(vault, line)
@@ -174,19 +181,23 @@ export class MasterKeyReplacement {
     return parseWrappedKey(readKeyFile(folder, file)).vault;
   }
 
-  private async findPending(line: KeyLine): Promise<string | undefined> {
-    const lack = await this.findLack(line);
+  private async findPending(): Promise<string | undefined> {
+    const lack = await this.findLack();
     if (lack !== undefined) return lack;
     const { done } = await this.staleRows().next();
     return done === true ? undefined : 'stored keys are being sealed under the new key';
   }
 
   /** Also records the key in the storage, before any row is resealed. */
-  private async findLack(line: KeyLine): Promise<string | undefined> {
+  private async findLack(): Promise<string | undefined> {
+    const missing = await this.findMissing();
+    if (missing !== undefined) return missing;
+    const line = this.parts.masterKeys.presentLine();
     const [id, generation] = [idOf(line), ancestryOf(line).length];
-    await this.newest.update('newest', (present) =>
-      (present?.generation ?? 0) < generation ? { id, generation } : undefined,
-    );
+    await this.newest.update('newest', (present) => {
+      const lead = generation - (present?.generation ?? 0);
+      return lead > 0 || (lead === 0 && id < (present?.id ?? '')) ? { id, generation } : undefined;
+    });
     const newest = await this.newest.find('newest');
     if (newest?.id === id && newest.isEverywhere === true) return undefined;
     if (this.members === undefined && this.parts.membership.isMember) return 'this member starts';

@@ -28,7 +28,8 @@ export async function openKeys(
     isKeyInDoubt = false;
   };
   // Without a quorum of devices, as on a restored member, the job asks later.
-  if (isKeyInDoubt && !membership.isMember)
+  // A single machine always asks, because no other member returns a key that its folder has lost.
+  if (parts.machineRecord !== undefined || (isKeyInDoubt && !membership.isMember))
     await checkNewest().catch((error: unknown) => {
       if (!isFailure(error) || error.code === 'wrong-key') throw error;
     });
