@@ -56,6 +56,18 @@ test('what cannot be read counts as corrupt, until it is stored again', async ()
   expect(await Promise.all(reads.map((read) => read()))).toEqual(contents);
 });
 
+test('a rebuilt blob may differ from the unreadable one, but not from a readable one', async () => {
+  const { device, reads, listed } = await damaged();
+  for (const read of reads.slice(1)) await expect(read()).rejects.toMatchObject(corrupt);
+  for (const [at, bytes] of [inFileBytes, inLogBytes].entries()) {
+    const [key, rebuilt] = [keyOf(at + 1), contentOf(9, bytes + 12)];
+    await device.putBlob(key, [rebuilt], {});
+    expect((await device.readBlob(key, 0, rebuilt.length)).equals(rebuilt)).toBe(true);
+    await expect(device.putBlob(key, [body], {})).rejects.toMatchObject({ code: 'blob-exists' });
+  }
+  expect(await listed()).toEqual([]);
+});
+
 test('the scrub finds it, and an error that passes loses nothing', async () => {
   const { world, device, reads, listed } = await damaged();
   let after: string | undefined;

@@ -142,14 +142,15 @@ export class Blobs implements BlobSink {
     });
   }
 
-  /** True if the same content is stored. Throws if other content is. */
+  /** True if the same content is stored. Throws if other content is, unless it is damaged. */
   private isStored(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
     const { blobStates } = this.options;
     return blobStates.decide('client', key, async () => {
       const current = blobStates.current(key);
       if (current === undefined || current.lost) return false;
-      if (current.length !== length || !current.table.equals(table)) throw blobExists(key);
+      // A rebuilt segment has zeros in its dead sectors, and so other checksums.
       if (this.options.badSectors.has(blobKeyText(key))) return false;
+      if (current.length !== length || !current.table.equals(table)) throw blobExists(key);
       await blobStates.pending.get(blobKeyText(key))?.done;
       return this.hasBytes(key, current);
     });
