@@ -145,7 +145,7 @@ export class Checkpointer implements SegmentListener {
     const { state, headWriter, context } = this.options;
     const { abandoned, retired } = headWriter.now;
     if (abandoned !== undefined || retired !== undefined) return true;
-    // Opening needs every later segment, and only the checkpoint has a spare copy.
+    // Opening needs every later header. A small segment has both copies in one checksummed block.
     if (context.blobs.isSingleCopy === true) return true;
     let deadBytes = 0;
     for (const { liveSectors, death, dataBytes } of state.segments.all())
