@@ -89,3 +89,15 @@ test('after a kill, a start keeps the commits that the log lacks', async () => {
   put.mockRestore();
   expect(await (await world.startSole('killed')).ids()).toEqual(['apple', 'pear']);
 });
+
+test('a copy from the crash of an earlier run replaces the log, as any older file does', async () => {
+  const first = await world.startSole('first');
+  await first.add('apple');
+  const copy = first.path.replace(/first$/, 'copy');
+  for (const suffix of ['', '-wal']) fs.copyFileSync(first.path + suffix, copy + suffix);
+  await first.stop();
+  const later = await world.startSole('first');
+  await later.add('pear');
+  await later.stop();
+  expect(await (await world.startSole('copy')).ids()).toEqual(['apple']);
+});

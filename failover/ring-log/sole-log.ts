@@ -39,12 +39,13 @@ export class SoleLog implements CommitLog {
     const log = new SoleLog(parts);
     fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
     // SQLite silently drops the commits behind a damaged part of its write-ahead log.
-    const mayBeBehind = fs.existsSync(`${parts.path}-wal`) && !parts.isRestored;
+    const hasCrashed = fs.existsSync(`${parts.path}-wal`) && !parts.isRestored;
     const isEmpty = !fs.statSync(parts.path, { throwIfNoEntry: false })?.size;
     const position = isEmpty ? undefined : await sqliteCopy(parts).position();
     log.hasPosition = position !== undefined;
-    if (position !== undefined) await log.attempt(() => log.attach(position, { mayBeBehind }));
+    if (position !== undefined) await log.attempt(() => log.attach(position, { hasCrashed }));
     else if ((await log.rows.findHead())?.snapshot !== undefined) await log.attach(undefined);
+    await log.attempt(() => log.markRun());
     return log;
   }
 
@@ -104,13 +105,24 @@ export class SoleLog implements CommitLog {
     });
   }
 
-  /** Without a position, the file is rebuilt. An older file was put there on purpose. */
-  private async attach(position: string | undefined, { mayBeBehind = false } = {}): Promise<void> {
+  /** Without a position, the file is rebuilt. A file of an earlier run was put there on purpose. */
+  private async attach(position: string | undefined, { hasCrashed = false } = {}): Promise<void> {
     const head = await this.rows.findHead();
     const copy = { ...sqliteCopy(this.parts), position: async () => position };
-    const isRestored = position !== head?.last && !mayBeBehind;
+    const runOf = (one = '') => one.slice(0, one.lastIndexOf('.'));
+    const isOfLastRun = position === '' || runOf(position) === runOf(head?.last);
+    const isRestored = position !== head?.last && !(hasCrashed && isOfLastRun);
     this.ringLog = await RingLog.open(this.rows, copy, { term: head?.term ?? 0, isRestored });
     this.hasPosition = true;
+  }
+
+  /** Gives the closed file a position of this run, which a lost write-ahead log cannot take away. */
+  private async markRun(): Promise<void> {
+    const position = this.ringLog?.nextPosition();
+    if (position === undefined) return;
+    await this.append(position, []);
+    await sqliteCopy(this.parts).setPosition(position);
+    this.committed(position);
   }
 
   private async attempt(work: () => Promise<void>): Promise<void> {
