@@ -18,6 +18,8 @@ const databaseKey = 'secrets';
 export class DataKeyRetirement {
   private readonly parts: RetirementParts;
   private running: AsyncGenerator<number, void> | undefined;
+  /** The keys take turns, so that a retirement that keeps failing delays no other. */
+  private lastKey: string | undefined;
 
   constructor(parts: RetirementParts) {
     this.parts = parts;
@@ -54,7 +56,12 @@ export class DataKeyRetirement {
   }
 
   private async next() {
-    const [request] = (await this.parts.objects.records.list(requests, { limit: 1 })).entries;
+    const first = async (after?: string) => {
+      const page = { limit: 1, ...(after !== undefined && { after }) };
+      return (await this.parts.objects.records.list(requests, page)).entries[0];
+    };
+    const request = (this.lastKey && (await first(this.lastKey))) || (await first());
+    this.lastKey = request?.name;
     return request && this.retire(request.name, request.text);
   }
 
