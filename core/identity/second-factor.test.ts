@@ -121,6 +121,40 @@ test('the password alone cannot change itself, which would lock the user out', a
   expect(await change(await logIn('gus', passcodeOf(secret)))).toBe(204);
 });
 
+test('neither an earlier token nor an application credential gains the factor', async () => {
+  const { userId, projectId } = await create('joe');
+  const tokenOf = (login: Awaited<ReturnType<typeof post>>) =>
+    String(login.headers['x-subject-token']);
+  const earlier = tokenOf(await byPassword('joe'));
+  const made = await call(cloud, 'POST', `/v3/users/${userId}/application_credentials`, {
+    token: earlier,
+    body: { application_credential: { name: 'robot', unrestricted: true } },
+  });
+  const { secret } = await enrol('joe');
+  const [id, key] = ['id', 'secret'].map((one) => textAt(made, `application_credential.${one}`));
+  const application_credential = { id, secret: key };
+  const robot = tokenOf(
+    await post({ methods: ['application_credential'], application_credential }),
+  );
+  const list = (token: string) => call(cloud, 'GET', '/v3/credentials?type=totp', { token });
+  const own = await list(tokenOf(await logIn('joe', passcodeOf(secret))));
+  expect(textAt(own, 'credentials.0.blob')).toBe(secret);
+  const path = `/v3/credentials/${textAt(own, 'credentials.0.id')}`;
+  const credential = { type: 'totp', blob: 'GEZDGNBV', project_id: projectId };
+  const user = { original_password: password, password: 'another passphrase' };
+  for (const token of [earlier, robot]) {
+    expect((await list(token)).body.credentials).toEqual([]);
+    const replies = [
+      await call(cloud, 'GET', path, { token }),
+      await call(cloud, 'PATCH', path, { token, body: { credential } }),
+      await call(cloud, 'DELETE', path, { token }),
+      await call(cloud, 'POST', '/v3/credentials', { token, body: { credential } }),
+      await call(cloud, 'POST', `/v3/users/${userId}/password`, { token, body: { user } }),
+    ];
+    expect(replies.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403]);
+  }
+});
+
 test('a restore neither removes a newer factor, nor brings back a used recovery code', async () => {
   const records = new Map<string, Parameters<RevocationStore['put']>[1]>();
   const store: RevocationStore = {

@@ -189,13 +189,16 @@ export class Authenticator {
   }
 
   /**
-   * Verifies the password for a password change. A user with a second factor must also be the
-   * caller, unless the password has expired and so gives no token.
+   * Verifies the password for a password change. A user with a second factor must also have
+   * logged in with that factor, unless the password has expired and so gives no token.
    */
-  async proveForChange(userId: string, password: string, callerId?: string): Promise<ProvenUser> {
+  async proveForChange(userId: string, password: string, caller?: TokenInfo): Promise<ProvenUser> {
     const { user, cutoffUs } = await this.passwords.prove({ id: userId }, password, 'change it');
+    const isOwnLogIn =
+      caller?.user.id === user.id && !caller.trust && !caller.applicationCredential;
+    const methods = ['password', ...(isOwnLogIn ? caller.methods : [])];
     if (missingFactors(user, ['password']).length === 0) await this.passwords.noteSuccess(user);
-    else if (callerId !== user.id && !(await this.passwords.hasExpired(user)))
+    else if (missingFactors(user, methods).length > 0 && !(await this.passwords.hasExpired(user)))
       throw forbidden(
         `User ${user.name} has a second factor. Log in with it, and then change the password.`,
       );

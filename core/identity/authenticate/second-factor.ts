@@ -15,7 +15,7 @@ import type { CredentialRow, UserRow } from '../tables.ts';
 import { randomBase32 } from './totp.ts';
 
 const recoveryType = 'totp-recovery';
-const factorTypes = ['totp', recoveryType];
+export const factorTypes = ['totp', recoveryType];
 const recoveryCodeCount = 10;
 const recoveryCodeLength = 16;
 /** Programs keep their application credentials. */

@@ -292,8 +292,8 @@ function passwordRoute(core: IdentityCore, authenticator: Authenticator): Route<
     handle: async (request) => {
       const id = parameter(request, 'user_id');
       const { original_password: original, password } = request.body.user;
-      const callerId = request.caller?.userId;
-      const { user, cutoffUs } = await authenticator.proveForChange(id, original, callerId);
+      const login = request.caller?.info;
+      const { user, cutoffUs } = await authenticator.proveForChange(id, original, login);
       refuseWeak(core, password);
       await refuseOwnChange(core, user, password);
       const hash = await core.passwords.hash(password);

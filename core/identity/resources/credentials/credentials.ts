@@ -5,6 +5,7 @@ import Type from 'typebox';
 import { isoMicros, type Random } from '#common';
 import type { Route } from '#core/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
+import { factorTypes, findEnrolment } from '../../authenticate/second-factor.ts';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { badRequest, forbidden, forbiddenAction, identityFailure } from '../../failures.ts';
@@ -168,6 +169,21 @@ export function maySeeSecret(request: Request, pair: StoredKeyPair): boolean {
   );
 }
 
+/** An application credential, or a login from before an enrolment, must not gain the factor. */
+async function mayAccessFactor(db: Db, request: Request): Promise<boolean> {
+  const { userId, info } = callerOf(request);
+  if (request.may('identity:list_credentials')) return true;
+  if (info.applicationCredential !== undefined) return false;
+  return info.methods.includes('totp') || (await findEnrolment(db, userId)) === undefined;
+}
+
+async function checkFactorAccess(db: Db, request: Request, ...types: readonly string[]) {
+  if (types.some((type) => factorTypes.includes(type)) && !(await mayAccessFactor(db, request)))
+    throw forbidden(
+      'This login cannot read or change a second factor. Log in with the password and a passcode.',
+    );
+}
+
 const credentials = rowsOf('identity_credential', 'credential');
 
 function credentialView(core: IdentityCore, request: Request, row: CredentialRow): View {
@@ -203,6 +219,8 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         refuseRestricted(request);
         // A caller without access to all credentials sees only their own.
         const own = sql<boolean>`user_id = ${callerOf(request).userId}`;
+        const noFactor = sql<boolean>`type not in (${sql.join(factorTypes)})`;
+        const visible = (await mayAccessFactor(db, request)) ? [own] : [own, noFactor];
         const page = await listRows<CredentialRow>(
           request,
           db,
@@ -213,7 +231,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
             defaultSort: 'id',
             limitMax: core.settings.listMax,
           },
-          request.may('identity:list_credentials') ? [] : [own],
+          request.may('identity:list_credentials') ? [] : visible,
         );
         const views = page.rows.map((row) =>
           linked(request, 'credentials', credentialView(core, request, row)),
@@ -245,6 +263,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         if (isKey) requireKeyPair(pair, projectId);
         const isKeyPair = isKey && pair !== undefined;
         const delegator = delegatorOf(request, projectId);
+        await checkFactorAccess(db, request, credential.type);
         if (isKeyPair) await refuseIamKey(core, pair);
         const blob =
           isKeyPair && delegator !== undefined
@@ -281,7 +300,9 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       target: byId,
       handle: async (request) => {
         refuseRestricted(request);
-        return { body: reply(request, await theCredential(request)) };
+        const row = await theCredential(request);
+        await checkFactorAccess(db, request, row.type);
+        return { body: reply(request, row) };
       },
     }),
     route.patch('/v3/credentials/:credential_id', {
@@ -299,6 +320,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const { credential } = request.body;
         refuseDelegated(request);
         const present = await theCredential(request);
+        await checkFactorAccess(db, request, present.type, credential.type ?? present.type);
         if (credential.blob !== undefined || keyTypes.includes(credential.type ?? ''))
           await refuseIamKey(core, pairIn(credential.blob ?? secretOf(core, present)));
         const row = await core.change(async (transaction) => {
@@ -343,7 +365,8 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         refuseDelegated(request);
         await core.change(async (transaction) => {
-          const { id } = await theCredential(request, transaction);
+          const { id, type } = await theCredential(request, transaction);
+          await checkFactorAccess(transaction, request, type);
           await deleteRows(transaction, 'identity_credential', { id });
         });
         return { status: 204 };
