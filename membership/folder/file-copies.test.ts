@@ -91,4 +91,7 @@ test('a file with a zeroed sector is restored, whatever its modification time', 
   expect(scrubFiles(folder)).toEqual(Object.keys(texts));
   for (const [name, text] of Object.entries(texts))
     expect(fs.readFileSync(folder.path(name), 'utf8')).toBe(text);
+  fs.rmSync(folder.path('settings.yaml'));
+  scrubFiles(folder);
+  expect(fs.readdirSync(folder.path('kept', 'files'))).toEqual(['pileus.json']);
 });

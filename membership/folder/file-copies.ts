@@ -35,6 +35,10 @@ interface Occasion {
 /** Restores corrupt files and copies changed ones. Returns the names of the restored files. */
 export function scrubFiles(folder: DataFolder, when: Occasion = {}): string[] {
   if (!isOurs(folder)) return [];
+  // An operator deletes such a file to be rid of its secrets.
+  for (const name of entriesOf(folder.files, folder.path('kept', 'files')))
+    if (name.endsWith('.yaml') && !folder.files.existsSync(folder.path(name)))
+      folder.files.rmSync(folder.path('kept', 'files', name));
   const restored = namesIn(folder).filter((name) =>
     keepFile(folder, name, readFile(folder, folder.path(name)), when),
   );

@@ -79,7 +79,9 @@ describe('backups on other systems', () => {
     expect(JSON.stringify(failed)).not.toContain('not-the-key');
     for (const key of ['not-the-key', other.info.s3.secret_key]) {
       const found = await run('grep', ['-rlaF', '--', key, source.data]);
-      expect(found.stdout.trim()).toBe(`${source.data}/backup-targets.yaml`);
+      // The file's own second copy is as private as the file.
+      const files = found.stdout.trim().replace('/kept/files/', '/').split('\n');
+      expect(new Set(files)).toEqual(new Set([`${source.data}/backup-targets.yaml`]));
     }
   });
 });
