@@ -26,6 +26,9 @@ const ofAlarm = (ids: Ids) => [
 ];
 
 const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequest[]>> = {
+  'POST /v3/auth/second-factor/enrol': () => [
+    { body: { user: { id: 'x', password: 'wrong' }, secret: 'A'.repeat(32), passcode: '1' } },
+  ],
   'POST /compute/v2.1/servers/:server_id/action': () =>
     Object.entries(serverActions).map(([name, { until }]) => ({
       body: { [name]: null },

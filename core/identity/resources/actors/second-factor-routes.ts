@@ -37,7 +37,7 @@ export function secondFactorRoutes(
       ...common,
       body: closedObject({
         user: userWithPassword,
-        secret: Type.String({ pattern: '^[A-Z2-7]{32}$' }),
+        secret: Type.String({ pattern: '^[A-Z234567]{32}$' }),
         passcode,
       }),
       handle: async ({ body }) => {
