@@ -1,5 +1,5 @@
 /** Checks a closed, replicated SQLite file, and replays statements into it. */
-import { open } from 'node:fs/promises';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { Failure } from '#common';
 import { type OpenSqlite, SqliteClient } from './client.ts';
 import { changesOf, isDataChange, type LoggedStatement, positionTable } from './commit-log.ts';
@@ -43,10 +43,11 @@ export async function checkLoggedFile(file: LoggedFile): Promise<string> {
     return { position, pages: await rowsOf(lastPagesOfValues) };
   });
   // Closing has moved the pages of the write-ahead log into the file.
-  await using handle = await open(file.path);
+  using opened = new DisposableStack();
+  const descriptor = opened.adopt(openSync(file.path, 'r'), closeSync);
   for (const { pgoffset, pgsize } of pages) {
     const page = Buffer.alloc(Number(pgsize));
-    await handle.read(page, { position: Number(pgoffset) });
+    readSync(descriptor, page, { position: Number(pgoffset) });
     if (!page.some(Boolean)) throw damaged(file, `the page at byte ${pgoffset} is empty`);
   }
   return String(position);
