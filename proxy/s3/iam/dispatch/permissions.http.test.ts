@@ -91,6 +91,8 @@ test.each(cases.map((one) => [one.title, one] as const))('%s', async (_, one) =>
     ['denied alone', [allow('iam:*', 'sts:*', 'admin:*'), deny(tried)], false],
     ['not allowed', [allow('s3:*', ...given)], false],
   ] as const;
+  // Targets belong to the cloud, so no policy of a project grants them.
+  const isOfCloud = tried === 'admin:ConfigUpdate';
   const wrong: string[] = [];
   const expectOf = async (who: string, by: Signer, passes: boolean) => {
     const { status, text } = await one.send(by);
@@ -98,10 +100,10 @@ test.each(cases.map((one) => [one.title, one] as const))('%s', async (_, one) =>
   };
   for (const [trial, statements, passes] of trials)
     for (const { name, grant } of credentials) {
-      const isBarred = one === assumption && name === 'a web identity';
+      const isBarred = isOfCloud || (one === assumption && name === 'a web identity');
       await expectOf(`${name}, ${trial}`, await grant(statements, ''), passes && !isBarred);
     }
-  await expectOf("a member's key", {}, true);
+  await expectOf("a member's key", {}, !isOfCloud);
   await expectOf("a reader's key", { key: blueReader }, false);
   expect(wrong).toEqual([]);
 });
