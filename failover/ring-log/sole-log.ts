@@ -116,7 +116,7 @@ export class SoleLog implements CommitLog {
     this.hasPosition = true;
   }
 
-  /** Gives the closed file a position of this run, which a lost write-ahead log cannot take away. */
+  /** Gives the closed file a position of this run, which outlasts its write-ahead log. */
   private async markRun(): Promise<void> {
     const position = this.ringLog?.nextPosition();
     if (position === undefined) return;
