@@ -130,6 +130,6 @@ test('no other code of the APIs opens or resolves an object', () => {
     'swift/objects/delete-large.ts',
   ];
   expect(using(/\bobjects\.get\(/)).toEqual([...resolving, ...others].sort());
-  expect(using(/\bresolveContent\(/)).toEqual(resolving);
+  expect(using(/\bresolveContent\(/)).toEqual([...resolving, 's3/tasks/write-copy.ts'].sort());
   expect(using(/\b(followLinks|assemble)\b[^;]*from '#objects/)).toEqual([]);
 });

@@ -21,7 +21,9 @@ import {
   withClaim,
   withoutEncryption,
 } from '#objects';
+import { loadAccountState } from '../../access/account-state.ts';
 import { findForPolicy } from '../access/bucket-rights.ts';
+import { s3Principal } from '../access/s3-principal.ts';
 import { defaultEncryptionOf } from '../sse.ts';
 import { systemOfCopy } from './authorize-copy.ts';
 import { followReferences, type References } from './references.ts';
@@ -102,11 +104,12 @@ async function storeAssembled(copying: Copying): Promise<PutOutcome> {
   const content = await resolveContent(
     {
       service: objects,
-      mayRead: async (container, key) =>
-        acting.need('s3:GetObject', container, {
-          key,
-          info: await findForPolicy(objects, container, key),
-        }),
+      mayRead: async (container, key) => {
+        const { caller } = s3Principal(acting.request);
+        await loadAccountState(caller, container.account, acting.services);
+        const target = { key, info: await findForPolicy(objects, container, key) };
+        acting.need('s3:GetObject', container, target);
+      },
     },
     await open(copying),
     source.account,
