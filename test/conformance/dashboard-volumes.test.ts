@@ -109,7 +109,7 @@ test('the list has the figures of all its rows from one request', async () => {
   await person.row('ledger').getByText('IOPS').waitFor();
   expect([...asked].map((ids) => ids?.split(',').length)).toEqual([2]);
   const cells = await person.row('ledger').locator('td[data-label]').allTextContents();
-  expect(cells.join('|')).toContain('In use|1 GiB|4 MiB|6 MiB|1 MiB|Replicated|retained|1kvm1|');
+  expect(cells.join('|')).toContain('In use|1 GiB|4 MiB|6 MiB|1 MiB|retained|1kvm1|');
   expect(await person.page.locator('main').textContent()).not.toContain('__DEFAULT__');
   await checkPage(person, 'volume-list');
 });
