@@ -7,14 +7,17 @@ import { w } from '../i18n/index.ts';
 import { Button } from './button.tsx';
 
 const reloaded = 'reloaded';
-const reloadAgainMs = 60_000;
+const windowMs = 60_000;
+/** A change of the network's addresses can fail the reloaded page's scripts too. */
+const reloadsMax = 3;
 
-/** Browsers cache a failed import, so reload once the cloud responds, but not repeatedly. */
+/** Browsers cache a failed import, so reload once the cloud responds, but not endlessly. */
 async function reload(): Promise<boolean> {
-  const lastMs = Number(sessionStorage.getItem(reloaded) ?? 0);
-  if (Date.now() - lastMs < reloadAgainMs) return false;
+  const times = (sessionStorage.getItem(reloaded) ?? '').split(' ');
+  const recent = times.filter((ms) => Date.now() - Number(ms) < windowMs);
+  if (recent.length >= reloadsMax) return false;
   await fetchChecked('/session');
-  sessionStorage.setItem(reloaded, String(Date.now()));
+  sessionStorage.setItem(reloaded, [...recent, Date.now()].join(' '));
   location.reload();
   return true;
 }
