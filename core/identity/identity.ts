@@ -61,7 +61,7 @@ export interface Identity {
   readonly source: IdentitySource;
   readonly operator: OperatorIdentity;
   readonly secondFactors: SecondFactors;
-  /** For whoever holds the data folder, and so could reset the factor. Undefined without one. */
+  /** For the operator, who could reset the factor anyway. Undefined without one. */
   tokenPastSecondFactor(userId: string): Promise<string | undefined>;
   readonly credentials: HeldCredentials;
   /** The record of a credential that the token's user creates now. */

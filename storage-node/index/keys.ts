@@ -66,7 +66,7 @@ export function quarantineKey(name: string): string {
   return `q${name}`;
 }
 
-/** A write asks several times in a row, and each new string would be flattened and hashed anew. */
+/** A write asks several times in a row, and each new string would be flattened and hashed again. */
 let lastBlob: { readonly key: BlobKey; readonly text: string } | undefined;
 
 export function blobKeyText(key: BlobKey): string {

@@ -109,7 +109,7 @@ export class SecondFactors {
     return (await assignmentsOfUser(facts, userId)).some(({ role_id }) => role_id === admin?.id);
   }
 
-  /** Whoever knows only the password must not replace a factor, or rules that demand one. */
+  /** A caller with only the password must not replace a factor, or rules that demand one. */
   private async unenrolled(db: Tx | IdentityCore['db'], userId: string): Promise<UserRow> {
     const user = await users.get(db, userId);
     if (factorRulesOf(user).length > 0 || (await this.isEnrolled(userId, db)))
