@@ -1,6 +1,7 @@
 /** Shared dependencies of the object service. */
 
 import type { Clock, Locks, Logger, Random } from '#common';
+import type { RunningMd5 } from '#common/crypto/md5';
 import type { Blobs, ReferenceClock, Tables } from '#quorum';
 import type { ChangedContainers } from './accounts/changed-containers.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
@@ -36,6 +37,7 @@ export interface ObjectContext {
   readonly allReadCompressed?: () => boolean;
   /** Whether every machine removes `privateObjectsField`. If not, no new bucket gets it. */
   readonly allNotePublicAcls?: () => boolean;
+  readonly startMd5?: () => RunningMd5;
   readonly frames: FrameReader;
   readonly random: Random;
   readonly log: Logger;

@@ -60,7 +60,10 @@ import { type Devices, Headroom } from './walker/headroom.ts';
 import { createWorkIndex } from './work-index.ts';
 
 export interface ObjectServiceOptions
-  extends Pick<ObjectContext, 'tables' | 'blobs' | 'clock' | 'random' | 'log' | 'settings'> {
+  extends Pick<
+    ObjectContext,
+    'tables' | 'blobs' | 'clock' | 'random' | 'log' | 'settings' | 'startMd5'
+  > {
   /** Without it, this process replicates nothing. */
   readonly replication?: OpenReplication;
   /** Called when a container is first imported. */

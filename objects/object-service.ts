@@ -127,8 +127,6 @@ export interface BodySource extends AsyncIterable<Buffer> {
   nextChunk?(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined>;
   /** A reader that stops calling `nextChunk` before the end calls this, to free pooled memory. */
   abandon?(): void;
-  /** The hex MD5 of the whole body after its end, if the source computes it. */
-  md5?(): string;
 }
 
 export interface PutObject extends ObjectRef, ObjectFields {

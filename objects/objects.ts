@@ -20,7 +20,6 @@ import { withCurrentContainer } from './containers/current-container.ts';
 import { readInContainer } from './containers/read-container.ts';
 import type { ObjectContext } from './context.ts';
 import { deleteObject } from './delete-object.ts';
-import { encryptBody } from './encryption/body-cipher.ts';
 import { type WriteKey, withoutEncryption } from './encryption/object-encryption.ts';
 import { type Fields, noFields } from './fields.ts';
 import { checkName, findLive, infoOf, isRemovedByExpiry, missing } from './live-rows.ts';
@@ -188,10 +187,19 @@ async function storeObjectBody(context: ObjectContext, request: PutObject): Prom
   const discard = (blobs: StoredBody['blobs']) =>
     context.garbage.add(undefined, blobs, { own: true });
   const { code, disks } = layoutFor(context, request.container, request.system);
-  const body = encryption === undefined ? request.body : encryptBody(encryption, request.body);
   const compresses = encryption === undefined && mayCompress(context, request);
-  const { container, length, expectedMd5, quota } = request;
-  const storable = { container, body, length, expectedMd5, quota, code, disks, compresses };
+  const { container, body, length, expectedMd5, quota } = request;
+  const storable = {
+    container,
+    body,
+    length,
+    expectedMd5,
+    quota,
+    encryption,
+    code,
+    disks,
+    compresses,
+  };
   return await storeBody(context, context.settings, storable, discard);
 }
 

@@ -7,7 +7,6 @@ import { giveBack } from '#common';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { openStored } from './blobs/stored-object.ts';
 import type { ObjectContext } from './context.ts';
-import { encryptBody } from './encryption/body-cipher.ts';
 import { infoOf } from './live-rows.ts';
 import type { PutObject } from './object-service.ts';
 import { type QuotaService, withClaim } from './quotas/quota-service.ts';
@@ -34,10 +33,9 @@ export async function withStagedBody<T>(
   const { encryption, customerKey } = request;
   const discard = (blobs: StoredBody['blobs']) =>
     context.garbage.add(undefined, blobs, { own: true });
-  const body = encryption === undefined ? request.body : encryptBody(encryption, request.body);
   const claiming = quotas.claim(request.container, { bytes: request.length ?? 0 });
   const stored = await withClaim(claiming, (quota) =>
-    storeBody(context, context.settings, { ...request, body, quota }, discard),
+    storeBody(context, context.settings, { ...request, quota }, discard),
   );
   const { size, md5, blobs } = stored;
   const inline = Buffer.from(stored.inline);

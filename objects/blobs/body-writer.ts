@@ -14,7 +14,7 @@
  */
 
 import { Buffer } from 'node:buffer';
-import { createHash, type Hash, hash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import {
   assert,
   type Clock,
@@ -25,6 +25,7 @@ import {
   needMemory,
   shareLoan,
 } from '#common';
+import { type RunningMd5, startMd5 } from '#common/crypto/md5';
 import type { Blobs, ChunkRelease, Code, ReferenceClock } from '#quorum';
 import {
   type BodyBlobWriter,
@@ -32,6 +33,7 @@ import {
   isWorthCompressing,
   putCompressed,
 } from '../compression/write-frames.ts';
+import { type BodyKey, startEncrypting } from '../encryption/body-cipher.ts';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
 import type { QuotaClaim } from '../quotas/quota-service.ts';
@@ -60,6 +62,8 @@ export interface BodyRequest extends BlobLayout {
   readonly expectedMd5?: string | undefined;
   readonly quota?: QuotaClaim | undefined;
   readonly compresses?: boolean;
+  /** The MD5 remains that of the plaintext. */
+  readonly encryption?: BodyKey | undefined;
 }
 
 export type BodySettings = Pick<
@@ -73,6 +77,8 @@ export interface BodyParts {
   readonly referenceClock: ReferenceClock;
   readonly lossEpoch?: () => number;
   readonly spareBodyMemory: SpareBodyMemory;
+  /** For long bodies. The default uses no other thread. */
+  readonly startMd5?: () => RunningMd5;
   readonly log?: Pick<Logger, 'memory'>;
   readonly garbage?: { explainFull(error: unknown, wantedBytes?: number): unknown };
 }
@@ -85,13 +91,14 @@ const codingBytes = 2.5 * 1024 * 1024;
 
 /** `discard` receives blobs that were stored but will never be referenced. */
 export async function storeBody(
-  { blobs, clock, referenceClock, lossEpoch, spareBodyMemory, garbage, log }: BodyParts,
+  parts: BodyParts,
   settings: BodySettings,
   request: BodyRequest,
   discard: (blobs: readonly BodyBlob[]) => void,
 ): Promise<StoredBody> {
   if ((request.length ?? 0) > settings.objectBytesMax) throw tooLarge(settings);
-  const writer = new BodyWriter({ blobs, spareBodyMemory, memory: log?.memory }, settings, request);
+  const { clock, referenceClock, lossEpoch, garbage } = parts;
+  const writer = new BodyWriter(parts, settings, request);
   const checkDeadline = uploadDeadline(clock, settings);
   const sinceUs = referenceClock.heldSinceUs();
   try {
@@ -184,10 +191,11 @@ class BodyWriter {
   private extraBytes = 0;
   private batchBytes: number;
   private size = 0;
-  /** Set if the body's source computes the MD5 itself. */
-  private readonly knownMd5: (() => string) | undefined;
-  /** Undefined for a body that arrives in one chunk, which takes a single call. */
-  private md5: Hash | undefined;
+  private readonly encrypt: ((chunk: Buffer) => Buffer) | undefined;
+  private readonly startMd5: () => RunningMd5;
+  /** Of a short body that arrives in one chunk, which takes a single call. */
+  private shortMd5: string | undefined;
+  private md5: RunningMd5 | undefined;
   private isSentOn = false;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
@@ -199,18 +207,14 @@ class BodyWriter {
   private readonly done: BodyBlob[] = [];
 
   constructor(
-    {
-      blobs,
-      spareBodyMemory,
-      memory,
-    }: Pick<BodyParts, 'blobs' | 'spareBodyMemory'> & { readonly memory: MemoryBudget | undefined },
+    parts: BodyParts,
     settings: BodySettings,
-    { container, length, code, disks, body, quota, compresses = false }: BodyRequest,
+    { container, length, code, disks, quota, encryption, compresses = false }: BodyRequest,
   ) {
-    this.blobs = blobs;
+    this.blobs = parts.blobs;
     this.settings = settings;
-    this.spareMemory = spareBodyMemory;
-    this.memory = memory;
+    this.spareMemory = parts.spareBodyMemory;
+    this.memory = parts.log?.memory;
     this.account = container.account;
     this.batchBytes = wholeBlocks(settings.bodyBufferBytes);
     this.length = length;
@@ -218,7 +222,8 @@ class BodyWriter {
     this.compresses = compresses;
     this.disks = disks;
     this.quota = quota;
-    if (!Buffer.isBuffer(body)) this.knownMd5 = body.md5?.bind(body);
+    this.encrypt = encryption && startEncrypting(encryption);
+    this.startMd5 = parts.startMd5 ?? startMd5;
   }
 
   async read(body: Buffer | BodySource): Promise<void> {
@@ -243,7 +248,14 @@ class BodyWriter {
     return this.extraBytes > 0 ? wideFactor * this.batchBytes : this.batchBytes;
   }
 
-  private async write(chunk: Buffer): Promise<void> {
+  private async write(plain: Buffer): Promise<void> {
+    if (plain.length === this.length && plain.length <= this.settings.bodyBufferBytes)
+      this.shortMd5 = hash('md5', plain);
+    else {
+      this.md5 ??= this.startMd5();
+      await this.md5.update(plain);
+    }
+    const chunk = this.encrypt?.(plain) ?? plain;
     this.size += chunk.length;
     this.pending.push(chunk);
     this.pendingBytes += chunk.length;
@@ -253,7 +265,6 @@ class BodyWriter {
       const message = 'The body exceeds its Content-Length. Correct the header';
       throw objectFailure('body-too-long', message, { facts });
     }
-    this.sum(chunk);
     this.memory?.noteUsed(chunk.length);
     if (this.pendingBytes < this.batchBytes || this.pendingBytes === this.length) return;
     if (this.spareBytes === 0) this.widen();
@@ -292,12 +303,9 @@ class BodyWriter {
 
   async finish(): Promise<StoredBody> {
     if (this.quota !== undefined) await this.quota.cover(this.size);
-    // Small enough to be one message: one hash call and one quorum write, no stream.
-    if (!this.isSentOn) return await this.finishWhole();
-    await this.flush();
-    await this.commitOpen();
-    await this.settleCommit();
-    return { size: this.size, md5: this.wholeSum([]), blobs: this.done, inline: noBody };
+    const inline = this.isSentOn ? await this.finishBlobs() : await this.finishWhole();
+    const md5 = this.md5 ? await this.md5.digest() : (this.shortMd5 ?? hash('md5', noBody));
+    return { size: this.size, md5, blobs: this.done, inline };
   }
 
   /** Aborts the open blob, and returns those that are already stored. */
@@ -313,14 +321,21 @@ class BodyWriter {
     return this.done;
   }
 
-  private async finishWhole(): Promise<StoredBody> {
+  private async finishBlobs(): Promise<Buffer> {
+    await this.flush();
+    await this.commitOpen();
+    await this.settleCommit();
+    return noBody;
+  }
+
+  /** For a body that fits into one message. Returns the bytes that belong into the row. */
+  private async finishWhole(): Promise<Buffer> {
     const { pending, size } = this;
     const code = codeForLength(this.code, size);
     const fitsRow = size <= this.settings.inlineBytesMax && code === undefined;
     const isInline = fitsRow && this.blobs.classes?.admitsToRow(size) !== false;
     if (size === 0 || isInline) return this.finishInline();
     this.pending = [];
-    const md5 = this.wholeSum(pending);
     const onReleased = (how: ChunkRelease) => {
       if (how === 'free') release(pending);
     };
@@ -329,28 +344,16 @@ class BodyWriter {
       ? putCompressed(this.blobs, pending, options)
       : this.blobs.put(pending, options);
     this.done.push(await storing);
-    return { size, md5, blobs: this.done, inline: noBody };
+    return noBody;
   }
 
-  private finishInline(): StoredBody {
+  private finishInline(): Buffer {
     const { pending, size } = this;
-    const md5 = this.wholeSum(pending);
     const [single] = pending;
-    if (pending.length === 1 && single) return { size, md5, blobs: [], inline: single };
+    if (pending.length === 1 && single) return single;
     const inline = Buffer.concat(pending, size);
     release(pending);
-    return { size, md5, blobs: [], inline };
-  }
-
-  private sum(chunk: Buffer): void {
-    if (this.knownMd5 !== undefined || chunk.length === this.length) return;
-    this.md5 ??= createHash('md5');
-    this.md5.update(chunk);
-  }
-
-  /** The MD5 in hex. `only` is the whole body, if no hash was started. */
-  private wholeSum([only = noBody]: readonly Buffer[]): string {
-    return this.knownMd5?.() ?? this.md5?.digest('hex') ?? hash('md5', only);
+    return inline;
   }
 
   private async flush(): Promise<void> {

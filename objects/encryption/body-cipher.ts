@@ -3,9 +3,8 @@
  * stored bytes. Every body and every part has its own IV, so no counter is reused.
  */
 import type { Buffer } from 'node:buffer';
-import { type Cipheriv, createCipheriv, createHash, hash } from 'node:crypto';
+import { type Cipheriv, createCipheriv } from 'node:crypto';
 import { alignedPool, Filling, giveBack, lendForeign } from '#common';
-import type { BodySource } from '../object-service.ts';
 
 export interface BodyKey {
   /** 32 bytes. */
@@ -46,36 +45,11 @@ export async function* cipherStream(
   for await (const chunk of body) yield enciphered(cipher, chunk);
 }
 
-/** Encrypts a body as it is read. Its ETag remains the MD5 of the plaintext. */
-export function encryptBody(key: BodyKey, body: Buffer | BodySource): BodySource {
-  if ('byteLength' in body) {
-    const md5 = hash('md5', body);
-    return { [Symbol.asyncIterator]: () => once(cipherBuffer(key, body)), md5: () => md5 };
-  }
-  const { nextChunk } = body;
-  const knownMd5 = body.md5?.bind(body);
-  const digest = createHash('md5');
+/** Returns a function that encrypts a body's chunks in order, and ends their loans. */
+export function startEncrypting(key: BodyKey): (chunk: Buffer) => Buffer {
   const cipher = cipherAt(key, 0);
-  const encrypt = (chunk: Buffer): Buffer => {
-    if (knownMd5 === undefined) digest.update(chunk);
-    return chunk.length > stepBytes ? encipheredIntoPool(cipher, chunk) : enciphered(cipher, chunk);
-  };
-  const encrypted: BodySource = {
-    async *[Symbol.asyncIterator]() {
-      for await (const chunk of body) yield encrypt(chunk);
-    },
-    md5: knownMd5 ?? (() => digest.digest('hex')),
-  };
-  if (nextChunk !== undefined)
-    encrypted.nextChunk = async (sizeOf) => {
-      const chunk = await nextChunk.call(body, sizeOf);
-      return chunk && encrypt(chunk);
-    };
-  return encrypted;
-}
-
-async function* once(bytes: Buffer): AsyncGenerator<Buffer, void, undefined> {
-  yield bytes;
+  return (chunk) =>
+    chunk.length > stepBytes ? encipheredIntoPool(cipher, chunk) : enciphered(cipher, chunk);
 }
 
 function enciphered(cipher: Cipheriv, chunk: Buffer): Buffer {

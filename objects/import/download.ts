@@ -4,7 +4,6 @@ import { jobStep } from '#common';
 import { chosenDisks } from '../blobs/blob-layout.ts';
 import { storeBody } from '../blobs/body-writer.ts';
 import { mayCompress } from '../compression/may-compress.ts';
-import { encryptBody } from '../encryption/body-cipher.ts';
 import { encryptionField } from '../encryption/object-encryption.ts';
 import type { ObjectPart } from '../object-service.ts';
 import { combinedEtag } from '../uploads/upload-parts.ts';
@@ -51,12 +50,19 @@ export async function download(
   const discard = (blobs: Entry['blobs']) => context.garbage.add(undefined, blobs, { own: true });
   // A restored cloud may have too few devices for the code of a storage class.
   const code = context.coding.findCodeFor(container.policy, system);
-  const body = key ? encryptBody(key, chunks()) : chunks();
   const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
   const isEncrypted = key !== undefined || encryptionField in (stored ?? {});
   const compresses = !isEncrypted && mayCompress(context, { container, name: object.info.name });
   const disks = chosenDisks(container, system);
-  const request = { container, body, length: size, code, disks, compresses };
+  const request = {
+    container,
+    body: chunks(),
+    length: size,
+    encryption: key,
+    code,
+    disks,
+    compresses,
+  };
   const store = () => storeBody(context, limits, request, discard);
   const step = { job: 'import', bytes: Math.min(2 * size, heldBytesMax) };
   const { md5, blobs, inline } = await (throttle ? jobStep(context.log, step, store) : store());

@@ -16,7 +16,6 @@ import type { Container } from '../containers/container-service.ts';
 import { containerChanged, withCurrentContainer } from '../containers/current-container.ts';
 import { fetchSuccessor, readInContainer } from '../containers/read-container.ts';
 import type { ObjectContext } from '../context.ts';
-import { encryptBody } from '../encryption/body-cipher.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import { noFields } from '../fields.ts';
 import { checkName, defaultContentType } from '../live-rows.ts';
@@ -155,12 +154,11 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
   // Parts are never inline, because a completion can only refer to blobs.
   const settings = { ...context.settings, inlineBytesMax: -1 };
   const { code, disks } = layoutFor(context, request.container, upload.fields.system);
-  const body = key === undefined ? request.body : encryptBody(key, request.body);
   const compresses = key === undefined && mayCompress(context, request);
   const stored = await storeBody(
     context,
     settings,
-    { ...request, body, code, disks, compresses },
+    { ...request, encryption: key, code, disks, compresses },
     discard,
   );
   let row: PartRow;

@@ -14,6 +14,7 @@ import type {
   Random,
   Undo,
 } from '#common';
+import type { RunningMd5 } from '#common/crypto/md5';
 import type { Mapping } from '#common/memory/aligned-region';
 import type { MachineTime } from '#common/system/machine-time';
 import type { ThreadTransport } from '#common/threads/thread-calls';
@@ -45,6 +46,7 @@ export interface Machine
   /** How long this thread's event loop has been busy since it started. */
   busyMs(): number;
   readLoad(): MachineLoad;
+  readonly startMd5: () => RunningMd5;
   createLogger(options: LogOptions): Logger;
   createMetrics(log: Logger): Metrics;
   /** Starts what only a real process needs, such as the watch on its descriptors. */

@@ -75,11 +75,12 @@ interface ObjectsParts extends ApiParts {
 
 export function createObjects(
   { folder, membership, masterKeys, workers, cluster, soleCoordinator }: ObjectsParts,
-  { clock, settings, random, log }: ServerContext,
+  { clock, settings, random, log, machine }: ServerContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
   const outgoing = outgoingGateOf(folder);
   const objects: ObjectService = createObjectService({
+    startMd5: machine.startMd5,
     soleCoordinator,
     tables,
     blobs,

@@ -1,4 +1,5 @@
 /** The machine on which this process really runs. */
+
 import { availableParallelism, hostname } from 'node:os';
 import {
   createLogger,
@@ -12,6 +13,7 @@ import {
   systemRandom,
   usableMemoryBytes,
 } from '#common';
+import { startOffloadedMd5 } from '#common/crypto/md5';
 import { applyInstallSetting } from '#common/system/environment';
 import { limitGarbage } from '#common/system/garbage-limit';
 import { machineTime } from '#common/system/machine-time';
@@ -36,6 +38,7 @@ export const systemMachine = (): Machine => ({
   processTime,
   busyMs: () => performance.eventLoopUtilization().active,
   readLoad: readMachineLoad,
+  startMd5: startOffloadedMd5,
   findBlockDevices,
   createLogger,
   createMetrics: (log) => createMetrics({ process: true, log }),

@@ -1,4 +1,5 @@
 /** A process on a simulated machine: its threads, and the `Machine` that each of them sees. */
+
 import {
   type Clock,
   createLogger,
@@ -8,6 +9,7 @@ import {
   type VirtualClock,
 } from '#common';
 import { sleepOn } from '#common/clock';
+import { startMd5 } from '#common/crypto/md5';
 import type { MachineTime } from '#common/system/machine-time';
 import { CheckedTime } from '#common/time/timeline';
 import type { Machine } from '#server/process/machine';
@@ -136,6 +138,7 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
     openMemory: async () => host.memory,
     joinMemory: undefined,
     busyMs: () => world.busyMs(),
+    startMd5,
     readLoad: () => ({ hostname, busyMs: 0, totalMs: 0, memoryUsedBytes: 0, memoryBytes }),
     findBlockDevices: async () => ({ drives: [] }),
     createLogger: ({ work, idleness }) =>
