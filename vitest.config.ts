@@ -1,12 +1,12 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { isClientVariable } from './cli/client-variables.ts';
-import { FileOrder } from './cli/testing/file-order.ts';
-import { startsClouds } from './cli/testing/kinds.ts';
-import { folderVariable, outcomeFile, readSelection } from './cli/testing/outcome.ts';
-import { OutcomeReporter } from './cli/testing/outcome-reporter.ts';
-import { listTestFiles, type TestFile } from './cli/testing/test-files.ts';
 import { bufferFlags } from './server/process/supervisor.ts';
+import { FileOrder } from './test/runner/file-order.ts';
+import { startsClouds } from './test/runner/kinds.ts';
+import { folderVariable, outcomeFile, readSelection } from './test/runner/outcome.ts';
+import { OutcomeReporter } from './test/runner/outcome-reporter.ts';
+import { listTestFiles, type TestFile } from './test/runner/test-files.ts';
 
 // Tests must not reach a cloud whose `openrc` this shell has sourced.
 for (const name of Object.keys(process.env).filter(isClientVariable)) delete process.env[name];
@@ -47,7 +47,7 @@ function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
     test: {
       name,
       include: own.map(({ path }) => path),
-      setupFiles: ['cli/testing/set-up.ts'],
+      setupFiles: ['test/runner/set-up.ts'],
       env: {
         ...(name === 'postgresql' && { PILEUS_TEST_ENGINE: 'postgres' }),
         // Poisoning returned buffers would distort what release tests measure.

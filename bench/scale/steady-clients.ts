@@ -1,10 +1,10 @@
 /** Continuous S3, Swift and NBD clients that verify reads and record rates and pauses. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '#common';
-import { NbdClient, withNbd } from '../../cli/storm/nbd-client.ts';
 import { bodyOf, seededUnitRandom } from '../bodies.ts';
 import { Connection } from '../connection.ts';
 import { type Dialect, dialectOf, type HttpRequest } from '../dialect.ts';
+import { NbdClient, withNbd } from '../nbd-client.ts';
 import { type ObjectTarget, openSession } from '../session.ts';
 
 export interface Period {

@@ -12,8 +12,8 @@ import { parseArgs } from 'node:util';
 import { seededRandom } from '#common';
 import { readProcessFile } from '#common/system/processes';
 import { dataFolder } from '#membership/folder/data-folder';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { call } from '../../server/operator/client.ts';
+import { withNbd } from '../nbd-client.ts';
 import { bytesOnDisk, readProcesses, runProgram, withDescendants } from '../processes.ts';
 import { countFrom, pileusServer } from './aged-servers.ts';
 

@@ -6,8 +6,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '#common';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { call } from '../../server/operator/client.ts';
+import { withNbd } from '../nbd-client.ts';
 import { type AgedSetup, AgingVolume } from './aged-bench.ts';
 import type { PileusServer } from './aged-servers.ts';
 

@@ -1,11 +1,27 @@
-/** `pileus test`. It runs only in a clone: installed packages lack `cli/testing/`. */
-import { join } from 'node:path';
+/** `pileus test`. The runner is in `test/runner/`. */
 import { Command, Option } from 'commander';
-import type * as Runner from '../testing/run-tests.ts';
+import { loadFromCheckout } from '../checkout.ts';
 import { integerArgument } from './options.ts';
 
-/** A computed path, which the bundler does not follow. */
-const runner = join(import.meta.dirname, '../testing/run-tests.ts');
+export interface TestOptions {
+  readonly all?: boolean;
+  readonly rest?: boolean;
+  readonly release?: boolean;
+  readonly changed?: boolean;
+  readonly base?: string;
+  readonly kind?: string;
+  readonly name?: string;
+  readonly list?: boolean;
+  readonly skipPackages?: boolean;
+  readonly seed?: number;
+  readonly minutes?: number;
+  readonly thorough?: boolean;
+  readonly mutate?: boolean;
+}
+
+interface Runner {
+  runTests(filters: readonly string[], options: TestOptions): Promise<boolean>;
+}
 
 export function testCommand(): Command {
   return new Command('test')
@@ -50,8 +66,8 @@ export function testCommand(): Command {
     )
     .option('--thorough', 'let randomized tests try all their cases, and long ones their full size')
     .option('--skip-packages', 'assume that the packages which the tests need are installed')
-    .action(async (filters: string[], options: Runner.TestOptions) => {
-      const { runTests }: typeof Runner = await import(runner);
+    .action(async (filters: string[], options: TestOptions) => {
+      const { runTests } = await loadFromCheckout<Runner>('test', 'test/runner/run-tests.ts');
       if (!(await runTests(filters, options))) process.exitCode = 1;
     });
 }

@@ -1,11 +1,24 @@
 /** The commands of `pileus testbed` that inject faults into a simulated cluster of members. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { loadFromCheckout } from '../checkout.ts';
 import { durationArgument, integerArgument, jsonOption } from '../commands/options.ts';
-import { type FaultKind, faultKinds } from '../storm/fault-kinds.ts';
-import type { StormOptions } from '../storm/storm-actions.ts';
 import type { FaultAction } from './fault-actions.ts';
+import { type FaultKind, faultKinds } from './fault-kinds.ts';
 
-const loadStorm = () => import('../storm/storm-actions.ts');
+export interface StormOptions {
+  readonly minutes: number;
+  readonly seed: number;
+  readonly faults?: readonly FaultKind[];
+  readonly json?: boolean;
+}
+
+interface Storm {
+  storm(folder: string, options: StormOptions): Promise<void>;
+  check(file: string, options: Pick<StormOptions, 'json'>): Promise<boolean>;
+}
+
+const loadStorm = (name: string) =>
+  loadFromCheckout<Storm>(`testbed ${name}`, 'test/storm/storm-actions.ts');
 
 export function faultCommands(): Command[] {
   const offset = (name: string, other: string) =>
@@ -44,14 +57,14 @@ export function faultCommands(): Command[] {
       .option('--faults <kinds>', `only some of ${faultKinds.join(', ')}`, kindsArgument)
       .addOption(jsonOption())
       .action(async (folder: string, options: StormOptions) =>
-        (await loadStorm()).storm(folder, options),
+        (await loadStorm('storm')).storm(folder, options),
       ),
     new Command('check')
       .description("check a storm's saved history again")
       .argument('<history>', 'the file history.jsonl that the storm printed')
       .addOption(jsonOption())
       .action(async (file: string, options: { json?: boolean }) => {
-        await (await loadStorm()).check(file, options);
+        await (await loadStorm('check')).check(file, options);
       }),
   ];
 }

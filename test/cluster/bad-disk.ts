@@ -8,7 +8,7 @@ import { seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
 import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { run, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { FaultyDisk, mountImage } from '../support/faulty-disk.ts';
 import { cloudStatus } from '../support/light-clouds.ts';

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { casesOf } from '#common/testing/cases';
-import { findViolation, type Operation, type Value } from '../../cli/storm/linearizability.ts';
+import { findViolation, type Operation, type Value } from '../storm/linearizability.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 

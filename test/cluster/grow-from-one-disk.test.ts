@@ -12,7 +12,7 @@ import { seededRandom } from '#common';
 import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { ringChangeStore } from '#membership/folder/change-file';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { bytesOf, md5, mib, seed } from '../end-to-end/test-data.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';

@@ -11,7 +11,7 @@ import type { ActionResult, RecoveryReport } from '#core/recovery/report';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { pileus, type TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
 import { VolumeApi } from '../support/volume-api.ts';

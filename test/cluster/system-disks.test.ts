@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { amazonS3 } from '../end-to-end/amazon-sdk.ts';
 import { bytesOf, md5, mib } from '../end-to-end/test-data.ts';
 import { TestCloud } from '../support/cloud.ts';

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTimeOf } from '#common/system/processes';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { launcher, type TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
 import { cloudStatus, startSimulated } from '../support/light-clouds.ts';

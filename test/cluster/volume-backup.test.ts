@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { launcher, run, scratchFolder, type TestCloud } from '../support/cloud.ts';
 import { startStorage } from '../support/light-clouds.ts';
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { runOk, type TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';

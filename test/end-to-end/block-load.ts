@@ -1,6 +1,6 @@
 /** NBD writes with a model of each block's valid contents after a crash. */
 import { type Random, seededRandom } from '#common';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 
 const blockBytes = 4096;
 const blockCount = 512;

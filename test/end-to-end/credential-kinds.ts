@@ -4,7 +4,7 @@ import { isFailure } from '#common';
 import type { CredentialKind } from '#common/credentials';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import type { CloudInfo } from '../support/cloud.ts';
 import { amazonS3 } from './amazon-sdk.ts';
 import type { Keys } from './iam-client.ts';

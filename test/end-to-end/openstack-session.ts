@@ -1,8 +1,8 @@
 /** An OpenStack API session that finds each service in the catalog, like a real client. */
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { loginBody } from '../../cli/storm/login-body.ts';
 import type { CloudInfo } from '../support/cloud.ts';
+import { loginBody } from '../support/login-body.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: a parsed response has whatever shape the API gave it
 type Json = any;

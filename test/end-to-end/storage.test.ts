@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { TestCloud, testWorkers } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import { findUnknownMetrics } from '../support/monitoring-files.ts';

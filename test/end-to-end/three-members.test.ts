@@ -9,7 +9,7 @@ import { withCode, withMessage } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
-import { NbdClient, withNbd } from '../../cli/storm/nbd-client.ts';
+import { NbdClient, withNbd } from '../../bench/nbd-client.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { overwrite, raceForLock, type Send } from '../support/key-races.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';

@@ -10,7 +10,7 @@ import { withMessage } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { portOf } from '#membership/ports';
-import { NbdClient, withNbd } from '../../cli/storm/nbd-client.ts';
+import { NbdClient, withNbd } from '../../bench/nbd-client.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ifThere } from '#common/if-there';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { amazonS3, readObject } from '../end-to-end/amazon-sdk.ts';
 import { bytesOf, md5, mib } from '../end-to-end/test-data.ts';

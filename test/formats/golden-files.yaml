@@ -207,8 +207,8 @@ bucket-restore:
   test: objects/restore/restore-job.test.ts
   1: objects/restore/golden/restore-task-1.json
 storm-history:
-  test: cli/storm/verdict.test.ts
-  1: cli/storm/golden/history-v1.jsonl
+  test: test/storm/verdict.test.ts
+  1: test/storm/golden/history-v1.jsonl
 record-copy:
   test: membership/disks/record-copies.test.ts
   1: membership/disks/golden/record-copy-1.bin

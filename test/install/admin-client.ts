@@ -1,7 +1,7 @@
 /** The administrator's client for every API, with requests that work in all releases. */
 import { fetch } from '#common/testing/http';
-import { loginBody } from '../../cli/storm/login-body.ts';
 import type { CloudInfo } from '../support/cloud.ts';
+import { loginBody } from '../support/login-body.ts';
 
 interface Catalog {
   readonly token: {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../bench/nbd-client.ts';
 import { type CloudInfo, run, runOk } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { AdminClient } from './admin-client.ts';

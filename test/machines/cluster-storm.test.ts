@@ -1,5 +1,5 @@
 /** Faults by hand and a short storm, as docs/operator/simulate-failures.md prints them. */
-// @covers cli/storm cli/testbed docs/operator/simulate-failures.md
+// @covers test/storm cli/testbed docs/operator/simulate-failures.md
 // @needs root address packetFaults clockFaults procps
 
 import * as fs from 'node:fs';

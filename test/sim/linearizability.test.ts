@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findViolation, type Operation, type Value } from '../../cli/storm/linearizability.ts';
+import { findViolation, type Operation, type Value } from '../storm/linearizability.ts';
 
 const write = (startMs: number, endMs: number, value: string): Operation => ({
   startMs,

@@ -1,7 +1,7 @@
 /** Creates the projects, users and roles that external suites need. */
 import { request } from '#common/testing/http';
-import { loginBody } from '../../cli/storm/login-body.ts';
 import type { CloudInfo } from './cloud.ts';
+import { loginBody } from './login-body.ts';
 
 export interface KeystoneUserSpec {
   readonly project: string;

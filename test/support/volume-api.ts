@@ -1,7 +1,7 @@
 /** An administrator's client for the volume API. */
 import { fetch } from '#common/testing/http';
-import { loginBody } from '../../cli/storm/login-body.ts';
 import type { TestCloud } from './cloud.ts';
+import { loginBody } from './login-body.ts';
 
 export interface VolumeApiResponse {
   readonly status: number;

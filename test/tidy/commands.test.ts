@@ -43,7 +43,7 @@ const exempt = [
   // These have labels for key derivation, which begin with the product's name.
   /^docs\/formats\/|\/(blob-names|object-encryption|session-tokens|store\/identity)\.ts/,
   // It assembles a command from parts.
-  /^cli\/testing\/selection\.ts/,
+  /^test\/runner\/selection\.ts/,
 ];
 const printing = /\.(tsx?|md|ya?ml|sh|service)$|postinst$/;
 

@@ -1,7 +1,7 @@
 /** The source files of the repository and their imports, for the tidy tests. */
 import * as fs from 'node:fs';
 import { join, normalize } from 'node:path';
-import { trackedFiles } from '../../cli/testing/repository.ts';
+import { trackedFiles } from '../runner/repository.ts';
 
 export const root = join(import.meta.dirname, '../..');
 

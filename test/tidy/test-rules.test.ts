@@ -3,18 +3,20 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { testCommand } from '../../cli/commands/test.ts';
-import { moduleOf } from '../../cli/testing/changed/affected-tests.ts';
-import { longest } from '../../cli/testing/file-order.ts';
-import { kinds } from '../../cli/testing/kinds.ts';
-import { select } from '../../cli/testing/selection.ts';
-import { declared, listTestFiles } from '../../cli/testing/test-files.ts';
+import { moduleOf } from '../runner/changed/affected-tests.ts';
+import { longest } from '../runner/file-order.ts';
+import { kinds } from '../runner/kinds.ts';
+import { select } from '../runner/selection.ts';
+import { declared, listTestFiles } from '../runner/test-files.ts';
 import { root, type Source, sources, trackedFiles } from './sources.ts';
 
 const files = listTestFiles();
 const inTiers = new Set(files.filter(({ tier }) => tier !== 'on-request').map(({ path }) => path));
 const testCode = sources().filter(
   ({ path, isTest, module }) =>
-    (isTest || module === 'test') && !path.includes('/bench/') && !path.startsWith('test/tidy/'),
+    (isTest || module === 'test') &&
+    !path.includes('/bench/') &&
+    !/^test\/(tidy|runner)\//.test(path),
 );
 const tierTests = testCode.filter(({ path }) => inTiers.has(path));
 const outsideSimulator = testCode.filter(({ path }) => !path.startsWith('test/sim/'));
@@ -115,7 +117,7 @@ test('the help names every kind', () =>
 test('every `pileus test` command in a page or a comment selects a file', () => {
   const wrong: string[] = [];
   for (const path of trackedFiles().filter((name) => /\.(md|ts)$/.test(name))) {
-    if (path.startsWith('cli/testing/')) continue;
+    if (path.startsWith('test/runner/')) continue;
     const text = fs.readFileSync(join(root, path), 'utf8');
     for (const [command, args = ''] of text.matchAll(/\.\/pileus test((?: [\w./-]+)+)/g)) {
       const parser = testCommand().exitOverride();

@@ -117,7 +117,7 @@ describe('packages', () => {
 
   test('each development package is imported, or run by `pileus test`', () => {
     const used = packagesOf(all);
-    const runner = fs.readFileSync(join(root, 'cli/testing/checks.ts'), 'utf8');
+    const runner = fs.readFileSync(join(root, 'test/runner/checks.ts'), 'utf8');
     const isRun = (name: string) => {
       const manifest = fs.readFileSync(join(root, 'node_modules', name, 'package.json'), 'utf8');
       return Object.keys(JSON.parse(manifest).bin ?? {}).some((bin) => runner.includes(`'${bin}'`));

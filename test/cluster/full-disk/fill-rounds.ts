@@ -10,7 +10,7 @@ import { type Random, seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
 import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../../bench/nbd-client.ts';
 import { seed } from '../../end-to-end/test-data.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { keepLogs } from '../../support/kept-logs.ts';

@@ -5,7 +5,7 @@ import { type Random, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
-import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../../bench/nbd-client.ts';
 import { OpenStackSession } from '../../end-to-end/openstack-session.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { LoopbackMember } from '../../support/loopback-member.ts';

@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { expect } from 'vitest';
 import type { Random } from '#common';
 import { request } from '#common/testing/http';
-import { loginBody } from '../../../cli/storm/login-body.ts';
 import type { TestCloud } from '../../support/cloud.ts';
+import { loginBody } from '../../support/login-body.ts';
 import { S3Client } from '../../support/s3-client.ts';
 
 interface Options {

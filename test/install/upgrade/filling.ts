@@ -1,7 +1,7 @@
 /** Creates a resource of every kind, with the APIs and commands of the first release. */
 
 import { until } from '#common/testing/until';
-import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../../bench/nbd-client.ts';
 import type { CloudInfo } from '../../support/cloud.ts';
 import { S3Client } from '../../support/s3-client.ts';
 import { AdminClient } from '../admin-client.ts';

@@ -1,5 +1,5 @@
 /** A volume, and a record of every write to it that was flushed. */
-import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../../bench/nbd-client.ts';
 import type { ReleasedMember } from './released-member.ts';
 
 const writeBytes = 512 * 1024;

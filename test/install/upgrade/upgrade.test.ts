@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { until } from '#common/testing/until';
 import { dataFormatVersion } from '#membership/folder/cluster-file';
-import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../../bench/nbd-client.ts';
 import {
   type CloudInfo,
   freePortBase,

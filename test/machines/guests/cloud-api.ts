@@ -1,7 +1,7 @@
 /** The OpenStack APIs as the administrator, at whichever machine serves. */
 import { fetch } from '#common/testing/http';
-import { loginBody } from '../../../cli/storm/login-body.ts';
 import type { CloudInfo } from '../../support/cloud.ts';
+import { loginBody } from '../../support/login-body.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 
 export class CloudApi {

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { fetch } from '#common/testing/http';
 import { bodyOf } from '../../../bench/bodies.ts';
-import { withNbd } from '../../../cli/storm/nbd-client.ts';
+import { withNbd } from '../../../bench/nbd-client.ts';
 import type { LoopbackMember } from '../../support/loopback-member.ts';
 import { S3Client, type S3Keys } from '../../support/s3-client.ts';
 import { Probe } from '../failover/probe.ts';

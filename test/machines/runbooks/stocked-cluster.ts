@@ -6,7 +6,7 @@ import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { NbdClient } from '../../../cli/storm/nbd-client.ts';
+import { NbdClient } from '../../../bench/nbd-client.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';

@@ -1,5 +1,5 @@
 /** The history of requests for one key, and its linearizability check. */
-import { findViolation, type Operation, type Value } from '../../../cli/storm/linearizability.ts';
+import { findViolation, type Operation, type Value } from '../../storm/linearizability.ts';
 import type { Verdicts } from '../simulation/verdicts.ts';
 import type { ModelContainer } from './model-container.ts';
 import { type Entry, leadsTo, setsMode, shows, stateText } from './versions-model.ts';

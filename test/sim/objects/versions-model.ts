@@ -2,7 +2,7 @@
  * A model of S3 versioning for one key. A state is text, for the linearizability search: `on
  * o7,n3,m2` has versioning on and, newest first, an object, a null version and a delete marker.
  */
-import type { Operation, Value } from '../../../cli/storm/linearizability.ts';
+import type { Operation, Value } from '../../storm/linearizability.ts';
 
 export type Mode = 'off' | 'on' | 'suspended';
 /** An object or delete marker with a version ID (`o`, `m`), or with the null ID (`n`, `z`). */

@@ -3,7 +3,7 @@
 import { isFailure, type Random, type VirtualClock } from '#common';
 import type { Blobs, Code, RowValue, StoredRow } from '#quorum';
 import { blobReadBytesMax } from '#wire';
-import type { Value } from '../../../cli/storm/linearizability.ts';
+import type { Value } from '../../storm/linearizability.ts';
 import type { ApiNode } from './api-node.ts';
 import { outcomeOf, type RecordedSteps, record } from './record.ts';
 import { Bodies, bytesOfBody, type Register } from './registers.ts';

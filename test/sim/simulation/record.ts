@@ -1,6 +1,6 @@
 /** Records a client's request and its outcome for the linearizability check. */
 import { isFailure, type VirtualClock } from '#common';
-import type { Operation, Value } from '../../../cli/storm/linearizability.ts';
+import type { Operation, Value } from '../../storm/linearizability.ts';
 
 export interface Recorded {
   readonly history: Operation[];

@@ -1,5 +1,5 @@
 /** The request history of each row, for the linearizability check, and the bodies of blobs. */
-import { findViolation, type Operation, type Value } from '../../../cli/storm/linearizability.ts';
+import { findViolation, type Operation, type Value } from '../../storm/linearizability.ts';
 import type { Verdicts } from './verdicts.ts';
 
 /** Limits the history between two checks, since the search grows with its length. */

@@ -1,5 +1,5 @@
 /** Counts the results of linearizability checks. Only a few may exceed their step limit. */
-import type { findViolation } from '../../../cli/storm/linearizability.ts';
+import type { findViolation } from '../../storm/linearizability.ts';
 
 const undecidedShareMax = 0.01;
 

@@ -1,5 +1,5 @@
 /** A few keys that several clients use at once. Their histories must be linearizable. */
-import type { Operation } from '../../../../cli/storm/linearizability.ts';
+import type { Operation } from '../../../storm/linearizability.ts';
 import type { Contents } from '../../objects/contents.ts';
 import { KeyHistory } from '../../objects/key-history.ts';
 import * as model from '../../objects/versions-model.ts';

@@ -3,7 +3,7 @@ import { messageOf, pollUntil, systemClock, unlessLate } from '#common';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
-import type { MemberCluster } from '../testbed/member-cluster.ts';
+import type { MemberCluster } from '../../cli/testbed/member-cluster.ts';
 
 const statusMsMax = 15_000;
 

@@ -4,7 +4,7 @@
  * has one outcome, and a late copy of it shows as a lost write.
  */
 import { messageOf } from '#common';
-import { NbdClient } from './nbd-client.ts';
+import { NbdClient } from '../../bench/nbd-client.ts';
 import { md5Of, type Route } from './route.ts';
 import type { Attempt, Workload } from './workload.ts';
 

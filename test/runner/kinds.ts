@@ -78,7 +78,7 @@ const release = [
   'test/integration/{container,vpn}.test.ts',
   'test/sim/classes-under-faults.test.ts',
   'test/sim/product/replay.test.ts',
-  'cli/testing/mutation/mutation.test.ts',
+  'test/runner/mutation/mutation.test.ts',
   'cloud/{metering,orchestration}/oversized.test.ts',
   'cloud/network/{moving-addresses,switch-traffic}.test.ts',
   'compute-hooks/drivers/qemu/uefi.test.ts',

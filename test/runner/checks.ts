@@ -1,7 +1,7 @@
 /** The type checker and the linter. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { print } from '../commands/options.ts';
+import { print } from '../../cli/commands/options.ts';
 import { findUnchecked } from './passed-lint.ts';
 import { root } from './test-files.ts';
 

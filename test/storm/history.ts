@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import { type Clock, Failure } from '#common';
-import { faultKinds } from './fault-kinds.ts';
+import { faultKinds } from '../../cli/testbed/fault-kinds.ts';
 
 const optional = Type.Optional;
 const text = Type.String();

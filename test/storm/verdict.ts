@@ -1,8 +1,8 @@
 /** The verdict on a history: its violations, and the pauses of clients by kind of fault. */
 import { sumOf } from '#common';
+import { type FaultKind, faultKinds } from '../../cli/testbed/fault-kinds.ts';
 import { Availability, type Interval, lengthOf } from './availability.ts';
 import { checkRegisters } from './check-registers.ts';
-import { type FaultKind, faultKinds } from './fault-kinds.ts';
 import {
   type History,
   recordsOf,

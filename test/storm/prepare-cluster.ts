@@ -7,11 +7,11 @@ import { Failure, ifThere, pollUntil, systemClock, systemFiles } from '#common';
 import { commandName, shellWord } from '#common/system/environment';
 import { writePrivate } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import type { ClusterFaults } from '../testbed/cluster-faults.ts';
-import { ensureFakeClock } from '../testbed/fake-clock.ts';
-import { ensurePacketTools } from '../testbed/packet-faults.ts';
+import type { ClusterFaults } from '../../cli/testbed/cluster-faults.ts';
+import { ensureFakeClock } from '../../cli/testbed/fake-clock.ts';
+import type { FaultKind } from '../../cli/testbed/fault-kinds.ts';
+import { ensurePacketTools } from '../../cli/testbed/packet-faults.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
-import type { FaultKind } from './fault-kinds.ts';
 
 export interface Preparation {
   readonly faults: ClusterFaults;

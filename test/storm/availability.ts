@@ -2,7 +2,7 @@
  * Which requests must succeed at which time, from the injected faults and the ring alone. Nothing
  * that the cluster reports about its own health excuses a request.
  */
-import { clients } from '../testbed/link-faults.ts';
+import { clients } from '../../cli/testbed/link-faults.ts';
 import {
   type Header,
   type History,

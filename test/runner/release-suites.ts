@@ -17,7 +17,7 @@ export function selectForRelease(files: readonly TestFile[]): TestFile[] {
   const ofSuites = Object.entries(suites).flatMap(([name, glob]) => {
     const found = files.filter(({ path }) => matchesGlob(path, glob));
     if (found.length > 0) return found;
-    const message = `A release needs ${name}, and no test file matches ${glob}. Restore it, or correct cli/testing/release-suites.ts`;
+    const message = `A release needs ${name}, and no test file matches ${glob}. Restore it, or correct test/runner/release-suites.ts`;
     throw new Failure('missing', 'no-such-test', message);
   });
   return [...files.filter(({ tier }) => tier !== 'on-request'), ...ofSuites];

@@ -1,9 +1,9 @@
 /** Runs the planned rounds: injects their faults, heals them, and records the outages. */
 import { Failure, isFailure, messageOf, retry, systemClock } from '#common';
-import type { ClusterFaults } from '../testbed/cluster-faults.ts';
-import { clients, type LinkFault } from '../testbed/link-faults.ts';
+import type { ClusterFaults } from '../../cli/testbed/cluster-faults.ts';
+import type { FaultKind } from '../../cli/testbed/fault-kinds.ts';
+import { clients, type LinkFault } from '../../cli/testbed/link-faults.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
-import type { FaultKind } from './fault-kinds.ts';
 import type { HistoryWriter, Outage } from './history.ts';
 import type { PlannedFault, PlannedRound } from './schedule.ts';
 import { pausesSince, secondsOf } from './verdict.ts';

@@ -1,20 +1,14 @@
 /** The actions of `pileus testbed storm` and `pileus testbed check`. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { print } from '../commands/options.ts';
-import { ClusterFaults } from '../testbed/cluster-faults.ts';
-import { type FaultKind, faultKinds } from './fault-kinds.ts';
+import { print } from '../../cli/commands/options.ts';
+import { ClusterFaults } from '../../cli/testbed/cluster-faults.ts';
+import type { StormOptions } from '../../cli/testbed/fault-commands.ts';
+import { faultKinds } from '../../cli/testbed/fault-kinds.ts';
 import { readHistory } from './history.ts';
 import { runStorm } from './run-storm.ts';
 import { judge } from './verdict.ts';
 import { renderVerdict } from './verdict-text.ts';
-
-export interface StormOptions {
-  readonly minutes: number;
-  readonly seed: number;
-  readonly faults?: readonly FaultKind[];
-  readonly json?: boolean;
-}
 
 export async function storm(folder: string, options: StormOptions): Promise<void> {
   const { minutes, seed, faults: kinds = faultKinds } = options;

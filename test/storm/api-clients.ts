@@ -1,5 +1,5 @@
 /** Clients of the control plane at the shared address: logins, and a Cinder volume's metadata. */
-import { loginBody } from './login-body.ts';
+import { loginBody } from '../support/login-body.ts';
 import { type Call, isSuccess, type Reply, type Route, requireSuccess } from './route.ts';
 import type { Attempt, Workload } from './workload.ts';
 

@@ -20,7 +20,7 @@ export interface AffectedTests {
 }
 
 const forAllTests =
-  /^(package(-lock)?\.json|vitest\.config\.ts|cli\/testing\/set-up(-file)?\.ts|pileus)$/;
+  /^(package(-lock)?\.json|vitest\.config\.ts|test\/runner\/set-up(-file)?\.ts|pileus)$/;
 const testCode =
   /^(\.ci|test|bench|docs)\/|\.(test|contract)\.ts$|\.md$|\/(testing|bench|conformance|golden)[/.]/;
 

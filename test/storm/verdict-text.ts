@@ -1,5 +1,5 @@
 /** The verdict of a storm as text. */
-import { renderTable } from '../commands/table.ts';
+import { renderTable } from '../../cli/commands/table.ts';
 import { type PauseSeconds, pauseKinds, pauseNames, type Verdict } from './verdict.ts';
 
 const violationsShownMax = 20;

@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
-import { print } from '../commands/options.ts';
+import { print } from '../../cli/commands/options.ts';
+import type { TestOptions } from '../../cli/commands/test.ts';
 import { selectChanged } from './changed/select-changed.ts';
 import { runChecks } from './checks.ts';
 import { type Kind, kinds, startsClouds } from './kinds.ts';
@@ -13,22 +14,6 @@ import { renderList, renderReport, totalsOf } from './report.ts';
 import { runVitest } from './run-vitest.ts';
 import { commandOf, matches, type Request, select } from './selection.ts';
 import { listTestFiles, root, type TestFile } from './test-files.ts';
-
-export interface TestOptions {
-  readonly all?: boolean;
-  readonly rest?: boolean;
-  readonly release?: boolean;
-  readonly changed?: boolean;
-  readonly base?: string;
-  readonly kind?: string;
-  readonly name?: string;
-  readonly list?: boolean;
-  readonly skipPackages?: boolean;
-  readonly seed?: number;
-  readonly minutes?: number;
-  readonly thorough?: boolean;
-  readonly mutate?: boolean;
-}
 
 /** Returns whether they passed. */
 export async function runTests(filters: readonly string[], options: TestOptions): Promise<boolean> {

@@ -36,7 +36,7 @@ const GuardGroups = Type.Array(
   }),
 );
 
-const guardList = 'cli/testing/mutation/guard-files.yaml';
+const guardList = 'test/runner/mutation/guard-files.yaml';
 const nearestTestsMax = 8;
 const findText = (path: string) => ifThere(() => fs.readFileSync(join(root, path), 'utf8'));
 

@@ -10,7 +10,7 @@ export interface Judged extends Mutant {
   readonly verdict: Verdict;
 }
 
-export const equivalentList = 'cli/testing/mutation/equivalent-mutants.yaml';
+export const equivalentList = 'test/runner/mutation/equivalent-mutants.yaml';
 
 export const isEquivalent = ({ path, name }: Mutant, equivalents: Equivalents): boolean =>
   equivalents[path]?.[name] !== undefined;

@@ -1,6 +1,6 @@
 /** Plans the rounds of a storm from its seed. A round has one or two faults, and ends healthy. */
 import { type Random, seededRandom } from '#common';
-import type { FaultKind } from './fault-kinds.ts';
+import type { FaultKind } from '../../cli/testbed/fault-kinds.ts';
 
 export interface PlannedFault {
   readonly kind: FaultKind;

@@ -9,13 +9,13 @@
 import { Failure, messageOf, randomHex, seededRandom, systemClock, systemRandom } from '#common';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
-import type { ClusterFaults } from '../testbed/cluster-faults.ts';
+import type { ClusterFaults } from '../../cli/testbed/cluster-faults.ts';
+import type { FaultKind } from '../../cli/testbed/fault-kinds.ts';
 import { ApiClients } from './api-clients.ts';
 import { BlockClient } from './block-client.ts';
 import { BucketClients } from './bucket-clients.ts';
 import { placeBuckets } from './bucket-placement.ts';
 import { ClusterWatch } from './cluster-watch.ts';
-import type { FaultKind } from './fault-kinds.ts';
 import { HistoryWriter, viaSharedAddress } from './history.ts';
 import { prepareCluster } from './prepare-cluster.ts';
 import { RetainedObjects } from './retained-objects.ts';

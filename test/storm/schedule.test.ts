@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type FaultKind, faultKinds } from './fault-kinds.ts';
+import { type FaultKind, faultKinds } from '../../cli/testbed/fault-kinds.ts';
 import { planRounds } from './schedule.ts';
 
 function plan(seed: number, members: number, kinds: readonly FaultKind[] = faultKinds) {

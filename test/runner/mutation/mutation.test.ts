@@ -1,5 +1,5 @@
 /** The parts of `pileus test --mutate`, on a small source and its test in a temporary folder. */
-// @covers cli/testing/mutation
+// @covers test/runner/mutation
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
