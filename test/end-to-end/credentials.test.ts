@@ -8,8 +8,8 @@ import { type CredentialKind, credentialKinds } from '#common/credentials';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { NbdClient } from '../../bench/nbd-client.ts';
-import { canRead } from '../conformance/hypervisors/initiator.ts';
 import { TestCloud } from '../support/cloud.ts';
+import { canRead } from '../support/initiator.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import {
   CredentialMaker,

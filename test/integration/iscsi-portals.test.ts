@@ -8,8 +8,8 @@ import { Iscsi } from '#block-gateway/iscsi/iscsi';
 import { silentLogger as log, systemClock, systemNet, systemRandom } from '#common';
 import { until } from '#common/testing/until';
 import { startVolumesFixture } from '../../block-gateway/testing/volumes-fixture.ts';
-import { io } from '../conformance/hypervisors/initiator.ts';
 import { freePortBase, runOk } from '../support/cloud.ts';
+import { io } from '../support/initiator.ts';
 
 test('any member serves a target, on a new connection at each arrival of its initiator', async () => {
   const { folder, store, volumes, nbd, close } = await startVolumesFixture();

@@ -6,8 +6,8 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 
 import { startHoldingRelay } from '../../block-gateway/testing/holding-relay.ts';
-import { exportTarget, io, openSession } from '../conformance/hypervisors/initiator.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
+import { exportTarget, io, openSession } from '../support/initiator.ts';
 
 async function flushesOf(cloud: TestCloud): Promise<number> {
   const metrics = await (await fetch(cloud.info.endpoints.metrics)).text();

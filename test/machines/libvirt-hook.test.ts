@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
 import { markIn } from '../../cli/commands/volume/libvirt/host-mark.ts';
-import { Libvirtd } from '../conformance/hypervisors/libvirtd.ts';
+import { Libvirtd } from '../long/hypervisors/libvirtd.ts';
 import { launcher } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';

@@ -42,8 +42,6 @@ const exempt = [
   /^(test\/|docs\/decisions\/|CHANGELOG)|\.test\.ts$/,
   // These have labels for key derivation, which begin with the product's name.
   /^docs\/formats\/|\/(blob-names|object-encryption|session-tokens|store\/identity)\.ts/,
-  // It assembles a command from parts.
-  /^test\/runner\/selection\.ts/,
 ];
 const printing = /\.(tsx?|md|ya?ml|sh|service)$|postinst$/;
 

@@ -1,4 +1,4 @@
-/** The real programs get these snippets in `test/conformance/guides/kvm-hosts.test.ts`. */
+/** The real programs get these snippets in `test/long/guides/kvm-hosts.test.ts`. */
 import { execFileSync } from 'node:child_process';
 import { XMLParser } from 'fast-xml-parser';
 import { expect, test } from 'vitest';

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { blockDevice } from '../../../compute-hooks/drivers/qemu/arguments.ts';
-import { Guest } from '../../../tools/guest-image/guest.ts';
+import { Guest } from '../../support/guest.ts';
 import { makeDatabaseDisk, makeProgramsDisk } from './database-disks.ts';
 
 /** Commits pause with the volume, and an API node starts slowly on a busy host. */

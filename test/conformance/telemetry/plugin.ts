@@ -1,8 +1,8 @@
 /** Runs Telemetry's Tempest plugin. Its gabbi files run separately, to get a result per test. */
 import { join } from 'node:path';
+import { runTempest } from '../../long/tempest/tempest.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { Keystone } from '../../support/keystone.ts';
-import { runTempest } from '../tempest/tempest.ts';
 import { type Outcome, runGabbi } from './functional-files.ts';
 
 const files = {

@@ -1,6 +1,6 @@
 /** Gives the Debian 13 disk Ubuntu's AppArmor restriction, and Docker's package of runc. */
 import { packagesFor } from '#common/system/packages';
-import type { DiskAdditions } from '../real-kernel/machine-disk.ts';
+import type { DiskAdditions } from '../../machines/real-kernel/machine-disk.ts';
 
 /** Pileus must install conmon from the machine's repository, and must not install runc. */
 const withheld = ['runc', 'conmon'];

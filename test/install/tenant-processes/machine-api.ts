@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '#common/testing/until';
-import type { Machine } from '../real-kernel/machine.ts';
+import type { Machine } from '../../machines/real-kernel/machine.ts';
 
 export interface Site {
   readonly cidr: string;

@@ -9,11 +9,11 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
-import { buildContainerImages } from '../../conformance/hypervisors/container-images.ts';
+import { buildContainerImages } from '../../long/hypervisors/container-images.ts';
+import { Machine } from '../../machines/real-kernel/machine.ts';
+import { buildMachineDisk } from '../../machines/real-kernel/machine-disk.ts';
 import { scratchFolder } from '../../support/cloud.ts';
 import { builtPackage } from '../built-package.ts';
-import { Machine } from '../real-kernel/machine.ts';
-import { buildMachineDisk } from '../real-kernel/machine-disk.ts';
 import { hardenedHost } from './hardened-host.ts';
 import { MachineApi, type Site } from './machine-api.ts';
 

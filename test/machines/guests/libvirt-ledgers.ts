@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { librariesOf, makeFileSystem } from '../../cluster/database/database-disks.ts';
-import type { Libvirtd } from '../../conformance/hypervisors/libvirtd.ts';
+import type { Libvirtd } from '../../long/hypervisors/libvirtd.ts';
 import { root, runOk } from '../../support/cloud.ts';
 
 const builder = join(root, 'tools/guest-image');

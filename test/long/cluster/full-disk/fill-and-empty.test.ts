@@ -1,0 +1,24 @@
+/**
+ * Disks of several sizes are filled and half emptied many times, with one and many workers.
+ * `PILEUS_FILL_GIB` and `PILEUS_FILL_WORKERS` are lists, and `PILEUS_FILL_ROUNDS` is a number.
+ */
+// @covers storage-node/space storage-node/store/compaction
+// @needs root e2fsprogs
+
+import { test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
+import { fillRounds } from '../../../cluster/full-disk/fill-rounds.ts';
+
+const numbersOf = (list: string) => list.split(',').map(Number);
+
+const rounds = Number(process.env.PILEUS_FILL_ROUNDS ?? casesOf({ usual: 2, all: 20 }));
+const cases = numbersOf(process.env.PILEUS_FILL_GIB ?? '1,8').flatMap((gib) =>
+  numbersOf(process.env.PILEUS_FILL_WORKERS ?? '1,7').map((workers) => ({ gib, workers })),
+);
+
+test.for(cases)(
+  'every deletion and restart succeeds on $gib GiB with $workers workers',
+  { timeout: rounds * 900_000 },
+  ({ gib, workers }) =>
+    fillRounds({ diskBytes: gib * 2 ** 30, workers, rounds, report: console.log }),
+);
