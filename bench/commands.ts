@@ -27,6 +27,7 @@ import {
   checkAgedOptions,
 } from './volumes/aged-command.ts';
 import { costsCommand } from './volumes/cost-command.ts';
+import { warpCommand } from './warp/warp-command.ts';
 import {
   bounds,
   type ObjectWorkload,
@@ -141,6 +142,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
   program.addCommand(scaleCommand(print, log));
+  program.addCommand(warpCommand(print, log));
   program.addCommand(featuresCommand(print, log));
   program.addCommand(transfersCommand(print, log));
   program.addCommand(backupBenchCommand(print, log));
@@ -215,7 +217,10 @@ function runOptions(command: Command): Command {
 
 function objectOptions(command: Command): Command {
   return command
-    .option('--mix <shares>', 'operations of a custom workload: read=70,write=20,list=5,delete=5')
+    .option(
+      '--mix <shares>',
+      'operations of a custom workload: read=60,stat=10,write=20,list=5,delete=5',
+    )
     .option('--sizes <shares>', 'object sizes of the custom workload: 4KiB=80,1MiB=20')
     .option(
       '--concurrency <n>',

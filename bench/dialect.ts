@@ -1,5 +1,6 @@
 /** Request building and listing parsing for S3 and Swift. */
 import aws4 from 'aws4';
+import { chunkedHeaders, withSignedChunks } from './aws-chunked.ts';
 import type { S3Session, Session } from './session.ts';
 
 export interface HttpRequest {
@@ -13,11 +14,20 @@ export interface Page {
   readonly names: readonly string[];
   /** Where the next page begins; absent on the last one. */
   readonly next: string | undefined;
+  /** The same for `folderPage`. */
+  readonly token: string | undefined;
 }
 
 export interface Dialect {
   container(method: 'PUT' | 'DELETE'): HttpRequest;
-  object(method: 'GET' | 'PUT' | 'DELETE', name: string, body?: Buffer): HttpRequest;
+  /** Only S3 can sign a body. */
+  object(
+    method: 'GET' | 'HEAD' | 'PUT' | 'DELETE',
+    name: string,
+    body?: Buffer,
+    isSigned?: boolean,
+  ): HttpRequest;
+  folderPage(folder: string, token: string | undefined, limit: number): HttpRequest;
   page(after: string | undefined, limit: number): HttpRequest;
   readPage(body: Buffer): Page;
 }
@@ -30,6 +40,12 @@ function swift(session: Extract<Session, { dialect: 'swift' }>, container: strin
   const base = `${session.basePath}/${container}`;
   const headers = { 'x-auth-token': session.token };
   const typed = { ...headers, 'content-type': 'application/octet-stream' };
+  const folderPage: Dialect['folderPage'] = (folder, after, limit) => {
+    const prefix = folder === '' ? '' : `&prefix=${encodeURIComponent(folder)}`;
+    const marker = after === undefined ? '' : `&marker=${encodeURIComponent(after)}`;
+    const path = `${base}?format=json&limit=${limit}${prefix}${marker}`;
+    return { method: 'GET', path, headers, body: null };
+  };
   return {
     container: (method) => ({ method, path: base, headers, body: null }),
     object: (method, name, body) => ({
@@ -38,21 +54,14 @@ function swift(session: Extract<Session, { dialect: 'swift' }>, container: strin
       headers: body ? typed : headers,
       body: body ?? null,
     }),
-    page(after, limit) {
-      const marker = after === undefined ? '' : `&marker=${encodeURIComponent(after)}`;
-      return {
-        method: 'GET',
-        path: `${base}?format=json&limit=${limit}${marker}`,
-        headers,
-        body: null,
-      };
-    },
+    page: (after, limit) => folderPage('', after, limit),
+    folderPage,
     readPage(body) {
       const rows: unknown = body.length === 0 ? [] : JSON.parse(body.toString('utf8'));
       const names = (Array.isArray(rows) ? rows : []).map((row: { name?: unknown }) =>
         String(row.name),
       );
-      return { names, next: names.at(-1) };
+      return { names, next: names.at(-1), token: names.at(-1) };
     },
   };
 }
@@ -100,7 +109,16 @@ function s3(session: S3Session, container: string): Dialect {
   const sign = signerOf(session);
   return {
     container: (method) => sign(method, base),
-    object: (method, name, body) => sign(method, `${base}/${name}`, body),
+    object(method, name, body, isSigned) {
+      if (!isSigned || body === undefined) return sign(method, `${base}/${name}`, body);
+      const request = sign(method, `${base}/${name}`, undefined, { headers: chunkedHeaders(body) });
+      return withSignedChunks(request, body, session.secretKey);
+    },
+    folderPage(folder, token, limit) {
+      const start = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`;
+      const query = `encoding-type=url&fetch-owner=true&prefix=${encodeURIComponent(folder)}`;
+      return sign('GET', `${base}?list-type=2&max-keys=${limit}&${query}${start}`);
+    },
     page(after, limit) {
       const start = after === undefined ? '' : `&start-after=${encodeURIComponent(after)}`;
       return sign('GET', `${base}?list-type=2&max-keys=${limit}${start}`);
@@ -109,7 +127,8 @@ function s3(session: S3Session, container: string): Dialect {
       const text = body.toString('utf8');
       // The benchmark's own names contain no XML entities.
       const names = [...text.matchAll(/<Key>([^<]*)<\/Key>/g)].map((match) => match[1] ?? '');
-      return { names, next: text.includes('<IsTruncated>true') ? names.at(-1) : undefined };
+      const token = /<NextContinuationToken>([^<]+)/.exec(text)?.[1];
+      return { names, token, next: text.includes('<IsTruncated>true') ? names.at(-1) : undefined };
     },
   };
 }

@@ -24,6 +24,7 @@ const AFTER_ERROR_MS = 10;
 /** Limits one list operation, so that a server with tiny pages cannot block a lane. */
 const PAGES_MAX = 10_000;
 const PAGE_ROWS_MAX = 10_000;
+const FOLDER_PAGE_ROWS = 100;
 
 export interface NamedObject {
   readonly name: string;
@@ -33,7 +34,10 @@ export interface NamedObject {
 export const populationName = (sizeBytes: number, index: number): string =>
   `r${sizeBytes}/${index}`;
 
-export const listedName = (sizeBytes: number, index: number): string => `l${sizeBytes}/${index}`;
+const folderName = (folder: number): string => `f${folder}/`;
+
+export const listedName = ({ listed, listRows, likeWarp }: ObjectWorkload, index: number): string =>
+  `${likeWarp ? folderName(Math.floor(index / listRows)) : `l${listed.sizeBytes}/`}${index}`;
 
 export class WrittenNames {
   readonly #thread: number;
@@ -47,10 +51,10 @@ export class WrittenNames {
     this.#present = new Map(present.map((object) => [object.name, object]));
   }
 
-  take(sizeBytes: number): NamedObject {
+  take(sizeBytes: number, isNew = false): NamedObject {
     const at = this.#next.get(sizeBytes) ?? 0;
     this.#next.set(sizeBytes, at + 1);
-    const name = `w${sizeBytes}/${this.#thread}-${at % writtenNamesOf(sizeBytes)}`;
+    const name = `w${sizeBytes}/${this.#thread}-${isNew ? at : at % writtenNamesOf(sizeBytes)}`;
     this.#present.delete(name); // No lane may delete it during the overwrite.
     return { name, sizeBytes };
   }
@@ -146,18 +150,20 @@ async function perform(
   kind: OperationKind,
   victim: NamedObject | undefined,
 ): Promise<Outcome> {
-  if (kind === 'list') return await list(lane);
+  if (kind === 'list') return await (lane.workload.likeWarp ? listFolder : list)(lane);
   if (kind === 'delete' && victim) return await remove(lane, victim);
   const sizeBytes = drawSize(lane.workload.sizes, lane.draw());
   if (kind === 'write') {
-    const object = lane.names.take(sizeBytes);
-    const outcome = await write(lane, object);
+    const object = lane.names.take(sizeBytes, lane.workload.likeWarp);
+    const outcome = await write(lane, object, lane.workload.likeWarp);
     if (typeof outcome === 'number') lane.names.written(object);
     return outcome;
   }
   const index = Math.floor(lane.draw() * populationOf(lane.workload, sizeBytes));
+  const object = { name: populationName(sizeBytes, index), sizeBytes };
+  if (kind === 'stat') return await stat(lane, object);
   const verify = lane.tally.operations.read.count % lane.workload.verifyEvery === 0;
-  return await read(lane, { name: populationName(sizeBytes, index), sizeBytes }, verify);
+  return await read(lane, object, verify);
 }
 
 type LaneClient = Pick<LaneContext, 'connection' | 'dialect' | 'tally'>;
@@ -173,14 +179,24 @@ async function read(lane: LaneClient, object: NamedObject, verify: boolean): Pro
   return answer.bytes;
 }
 
+async function stat(lane: LaneClient, object: NamedObject): Promise<Outcome> {
+  const answer = await lane.connection.send(lane.dialect.object('HEAD', object.name), false);
+  if (answer.status !== 200) return { wrong: `status ${answer.status}` };
+  const length = Number(lane.connection.header('content-length'));
+  return length === object.sizeBytes ? 0 : corrupt(lane, 'length');
+}
+
 function corrupt(lane: LaneClient, what: string): Outcome {
   lane.tally.corrupt++;
   return { wrong: `wrong ${what}` };
 }
 
-async function write(lane: LaneClient, object: NamedObject): Promise<Outcome> {
+async function write(lane: LaneClient, object: NamedObject, isSigned = false): Promise<Outcome> {
   const body = bodyOf(object.name, object.sizeBytes);
-  const answer = await lane.connection.send(lane.dialect.object('PUT', object.name, body), false);
+  const answer = await lane.connection.send(
+    lane.dialect.object('PUT', object.name, body, isSigned),
+    false,
+  );
   return answer.status === 200 || answer.status === 201
     ? object.sizeBytes
     : { wrong: `status ${answer.status}` };
@@ -196,7 +212,7 @@ async function list(lane: LaneContext): Promise<Outcome> {
   const { listed, listRows } = lane.workload;
   let isFirstRound = listed.objects > listRows;
   let after = isFirstRound
-    ? listedName(listed.sizeBytes, Math.floor(lane.draw() * listed.objects))
+    ? listedName(lane.workload, Math.floor(lane.draw() * listed.objects))
     : undefined;
   for (let page = 0; page < PAGES_MAX && rows < listRows; page++) {
     const limit = Math.min(PAGE_ROWS_MAX, listRows - rows);
@@ -215,9 +231,27 @@ async function list(lane: LaneContext): Promise<Outcome> {
   return bytes;
 }
 
+async function listFolder(lane: LaneContext): Promise<Outcome> {
+  const { listed, listRows } = lane.workload;
+  const folder = folderName(Math.floor((lane.draw() * listed.objects) / listRows));
+  let [rows, bytes] = [0, 0];
+  let token: string | undefined;
+  do {
+    const request = lane.dialect.folderPage(folder, token, FOLDER_PAGE_ROWS);
+    const answer = await lane.connection.send(request, true);
+    if (answer.status !== 200 || !answer.body) return { wrong: `status ${answer.status}` };
+    const page = lane.dialect.readPage(answer.body);
+    bytes += answer.bytes;
+    rows += page.names.length;
+    token = page.names.length > 0 ? page.token : undefined;
+  } while (token !== undefined && rows <= listRows);
+  lane.tally.rows += rows;
+  return rows === listRows ? bytes : corrupt(lane, 'listing');
+}
+
 function drawKind(lane: LaneContext): OperationKind {
   const { mix } = lane.workload;
-  let left = lane.draw() * (mix.read + mix.write + mix.list + mix.delete);
+  let left = lane.draw() * (mix.read + mix.stat + mix.write + mix.list + mix.delete);
   for (const kind of operationKinds) {
     left -= mix[kind];
     if (left < 0) return kind;

@@ -113,7 +113,7 @@ export class ObjectBench {
   async #prepare(workload: ObjectWorkload, onlyDeletes: boolean): Promise<void> {
     const { mix, sizes, listed } = workload;
     const needed: NamedObject[] = [];
-    if (mix.read > 0) {
+    if (mix.read + mix.stat > 0) {
       for (const { sizeBytes } of sizes) {
         for (let i = 0; i < populationOf(workload, sizeBytes); i++) {
           needed.push({ name: populationName(sizeBytes, i), sizeBytes });
@@ -121,7 +121,7 @@ export class ObjectBench {
       }
     }
     for (let i = 0; i < listed.objects; i++)
-      needed.push({ name: listedName(listed.sizeBytes, i), sizeBytes: listed.sizeBytes });
+      needed.push({ name: listedName(workload, i), sizeBytes: listed.sizeBytes });
     await this.#fill(needed.filter(({ name }) => !this.#present.has(name)));
     for (const { name } of needed) this.#present.add(name);
     if (!onlyDeletes) return;

@@ -15,13 +15,15 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const VERIFY_EVERY = 100;
 const POPULATION = 500;
-const none = { read: 0, write: 0, list: 0, delete: 0 };
+export const none = { read: 0, stat: 0, write: 0, list: 0, delete: 0 };
 
 function single(
   pace: PresetOptions,
   what: { kind: OperationKind; sizeBytes: number; concurrency: number; listRows?: number },
 ): ObjectWorkload {
-  const verb = { read: 'GET', write: 'PUT', list: 'LIST', delete: 'DELETE' }[what.kind];
+  const verb = { read: 'GET', stat: 'HEAD', write: 'PUT', list: 'LIST', delete: 'DELETE' }[
+    what.kind
+  ];
   const size =
     what.sizeBytes >= MIB ? `${what.sizeBytes / MIB} MiB` : `${what.sizeBytes / KIB} KiB`;
   return {
@@ -73,7 +75,7 @@ const MILLION = { objects: 1_000_000, sizeBytes: 128 };
 function dailyMix(pace: PresetOptions): ObjectWorkload {
   return {
     name: 'daily mix ×32',
-    mix: { read: 70, write: 20, list: 5, delete: 5 },
+    mix: { ...none, read: 70, write: 20, list: 5, delete: 5 },
     sizes: [
       { sizeBytes: 4 * KIB, weight: 70 },
       { sizeBytes: 64 * KIB, weight: 25 },

@@ -3,7 +3,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Command } from 'commander';
 import type { Verdict } from './ratios.ts';
+import type { Row } from './result.ts';
 import { integerOption } from './scale/number-options.ts';
+import { renderRows } from './table.ts';
 
 export interface PlaceOptions {
   readonly folder: string;
@@ -26,4 +28,11 @@ export function conclude(options: PlaceOptions, rows: readonly object[], verdict
   if (options.json !== undefined) fs.writeFileSync(options.json, JSON.stringify({ options, rows }));
   if (!verdict.isMet) process.exitCode = 1;
   return verdict.text.trimEnd();
+}
+
+/** The same for rows that `measure` has saved. A failed request fails the benchmark. */
+export function concludeRows(rows: readonly Row[], verdict: Verdict): string {
+  const hasFailures = rows.some(({ total, corrupt }) => total.errors + corrupt > 0);
+  if (hasFailures || !verdict.isMet) process.exitCode = 1;
+  return `${renderRows(rows)}\n\n${verdict.text}`.trimEnd();
 }

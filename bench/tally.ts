@@ -30,7 +30,7 @@ export function newHistogram(): RecordableHistogram {
 export function newTally(): Tally {
   const one = (): OperationTally => ({ count: 0, bytes: 0, errors: 0, latency: newHistogram() });
   return {
-    operations: { read: one(), write: one(), list: one(), delete: one() },
+    operations: { read: one(), stat: one(), write: one(), list: one(), delete: one() },
     errors: new Map(),
     verified: 0,
     corrupt: 0,

@@ -20,7 +20,13 @@ describe('workload parsing', () => {
   });
 
   it('parses weighted sizes and mixes', () => {
-    expect(parseMix('read=70,delete=5')).toEqual({ read: 70, write: 0, list: 0, delete: 5 });
+    expect(parseMix('read=70,delete=5')).toEqual({
+      read: 70,
+      stat: 0,
+      write: 0,
+      list: 0,
+      delete: 5,
+    });
     expect(parseSizes('4KiB=3,1MiB')).toEqual([
       { sizeBytes: 4096, weight: 3 },
       { sizeBytes: 1048576, weight: 1 },

@@ -1,7 +1,7 @@
 /** Workload definitions (operations, sizes, concurrency, duration) and their parsers. */
 import { Failure } from '#common';
 
-export const operationKinds = ['read', 'write', 'list', 'delete'] as const;
+export const operationKinds = ['read', 'stat', 'write', 'list', 'delete'] as const;
 export type OperationKind = (typeof operationKinds)[number];
 
 export interface SizeShare {
@@ -25,6 +25,11 @@ export interface ObjectWorkload {
   readonly workers: number;
   /** One in this many reads is compared in full. */
   readonly verifyEvery: number;
+  /**
+   * Clients behave as warp's do. They sign bodies in chunks, never overwrite an object, read from
+   * the whole `population`, and each lists its own folder of `listRows` objects in small pages.
+   */
+  readonly likeWarp?: boolean;
 }
 
 export interface VolumeWorkload {
@@ -87,7 +92,7 @@ export function parseSizes(text: string): SizeShare[] {
 
 /** `read=70,write=20,list=5,delete=5` → weights of every kind. */
 export function parseMix(text: string): Record<OperationKind, number> {
-  const mix = { read: 0, write: 0, list: 0, delete: 0 };
+  const mix = { read: 0, stat: 0, write: 0, list: 0, delete: 0 };
   for (const [kind, weight] of parseShares(text)) {
     const known = operationKinds.find((candidate) => candidate === kind);
     if (!known)
@@ -115,6 +120,7 @@ function invalid(what: string, text: string, sentence: string): Failure {
 
 /** The workload's population, limited to 64 MiB for each size. */
 export function populationOf(workload: ObjectWorkload, sizeBytes: number): number {
+  if (workload.likeWarp) return workload.population;
   const fitting = Math.floor((64 * 1024 ** 2) / Math.max(1, sizeBytes));
   return Math.max(8, Math.min(workload.population, fitting));
 }

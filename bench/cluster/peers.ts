@@ -1,4 +1,4 @@
-/** MinIO, SeaweedFS and Garage with their defaults, on one node, or on three that can lose one. */
+/** Other stores with their defaults, on one node, or on three that can lose one. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -83,6 +83,24 @@ export async function startMinioOn(
   await awaitSuccess(site, ['curl', '-fs', ...trust, `${endpoint}/minio/health/cluster`]);
   const minio = contenderOf('MinIO', endpoint, daemons);
   return { ...minio, access: { ...minio.access, caFile: tls?.certificateFile } };
+}
+
+/** One drive on the first node. */
+export async function startRustfs(site: Site, program: string, port = 9000): Promise<Contender> {
+  const [node] = site.nodes;
+  const drive = join(site.folder, 'drive');
+  fs.mkdirSync(drive, { recursive: true });
+  const env = {
+    RUSTFS_ACCESS_KEY: keys.accessKey,
+    RUSTFS_SECRET_KEY: keys.secretKey,
+    RUSTFS_CONSOLE_ENABLE: 'false',
+    RUSTFS_CHECK_UPDATE: 'false',
+  };
+  const command = [program, '--address', `${node.address}:${port}`, drive];
+  const daemon = startDaemon(site, node, command, env);
+  const endpoint = `http://${node.address}:${port}`;
+  await awaitSuccess(site, ['curl', '-fs', `${endpoint}/health/ready`]);
+  return contenderOf('RustFS', endpoint, [daemon]);
 }
 
 /** A copy on each node. The first has the only master, filer and S3 gateway. Uses 20 ports. */
