@@ -29,7 +29,7 @@ export function renderSearch(
   // A title counts most. The tutorial, concepts and recipes come before the reference.
   const rankOf = ({ title, part }: Section) =>
     2 * words.filter((word) => title.toLowerCase().includes(word)).length +
-    (part === 'Reference' ? 0 : 1.5);
+    (['Tutorial', 'Concepts', 'Recipes'].includes(part) ? 1.5 : 0);
   const found = sections
     .filter(({ lowerCase }) => words.length > 0 && words.every((word) => lowerCase.includes(word)))
     .sort((a, b) => rankOf(b) - rankOf(a));

@@ -18,10 +18,11 @@ testGuides(
     },
     'operator/erasure-coding.md': { prints: ['X-Storage-Policy: cold'] },
     'user/images.md': { before: waitForGuestImage, prints: [/^active$/m] },
-    'user/volumes.md': {
+    'user/volumes.md': { prints: [/^2147483648$/m] },
+    'user/cinder.md': {
       before: `${waitForGuestImage}
       openstack --os-compute-api-version 2.37 server create --image pileus-guest --flavor m1.tiny --nic none --wait web`,
-      prints: [/^20$/m, /^2147483648$/m],
+      prints: [/^20$/m, /^nbd:\/\//m],
     },
     'user/volume-recovery.md': {
       after: 'openstack volume show -f value -c name -c status db-earlier',
