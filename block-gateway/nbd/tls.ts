@@ -56,10 +56,10 @@ export function createNbdTls(options: NbdTlsOptions): NbdTls {
       dhparam: 'auto',
     });
   const inUse = () => `${certificates?.certificate}${certificates?.authority}`;
-  let cached = { context: create(), of: inUse() };
+  let cached: { context: SecureContext; of: string } | undefined;
   return {
     get context() {
-      if (cached.of !== inUse()) cached = { context: create(), of: inUse() };
+      if (cached?.of !== inUse()) cached = { context: create(), of: inUse() };
       return cached.context;
     },
     certified: certificates !== undefined,

@@ -3,6 +3,7 @@
 import { Failure, isFailure } from '#common';
 import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import type { Authenticator, IssuedToken } from './authenticate/authenticator.ts';
+import { hashFirstPassword } from './bootstrap.ts';
 import type { Db, IdentityCore, Tx } from './core.ts';
 import { badRequest, notFound } from './failures.ts';
 import { passwordsOf, setPassword } from './resources/actors/user-passwords.ts';
@@ -148,6 +149,11 @@ export class Accounts {
         throw new Failure('conflict', 'user-exists', `User ${name} exists. Choose another name`);
       await updateRows(transaction, 'identity_user', { id }, { name });
     });
+  }
+
+  async hashFirstPassword(password: string): Promise<void> {
+    const hash = await hashFirstPassword(this.core, password);
+    if (hash !== undefined) this.compared = { hash, password, isSame: true };
   }
 
   /** Not a login: a wrong password does not count towards lockout. */

@@ -13,8 +13,9 @@ import {
   readWhole,
   replaceWhole,
 } from '#common';
-import { findRow, insertRows } from '#core/state';
+import { findRow, insertRows, updateRows } from '#core/state';
 import type { IdentityCore, Tx } from './core.ts';
+import { pendingHash } from './passwords.ts';
 import type { ProjectSummary } from './project-summaries.ts';
 import { insertUser } from './resources/actors/users.ts';
 import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
@@ -129,9 +130,8 @@ export async function bootstrap(
   former: readonly ProjectSummary[] = [],
 ): Promise<boolean> {
   if ((await findDomain(core.db, defaultDomainId)) !== undefined) return false;
-  const passwordHash = await core.passwords.hash(admin.password);
   try {
-    await core.change((transaction) => fill(core, transaction, { admin, passwordHash, former }));
+    await core.change((transaction) => fill(core, transaction, { admin, former }));
     return true;
   } catch (error) {
     // Another control plane bootstrapped first.
@@ -140,14 +140,24 @@ export async function bootstrap(
   }
 }
 
+/** Replaces the placeholder that `bootstrap` stored, if it is still there, and returns the hash. */
+export async function hashFirstPassword(
+  core: IdentityCore,
+  password: string,
+): Promise<string | undefined> {
+  const pending = { hash: pendingHash };
+  if ((await findRow(core.db, 'identity_password', pending)) === undefined) return undefined;
+  const hash = await core.passwords.hash(password);
+  await core.change((transaction) =>
+    updateRows(transaction, 'identity_password', pending, { hash }),
+  );
+  return hash;
+}
+
 async function fill(
   core: IdentityCore,
   transaction: Tx,
-  {
-    admin,
-    passwordHash,
-    former,
-  }: { admin: AdminCredentials; passwordHash: string; former: readonly ProjectSummary[] },
+  { admin, former }: { admin: AdminCredentials; former: readonly ProjectSummary[] },
 ): Promise<void> {
   await insertDomain(core, transaction, { id: defaultDomainId, name: admin.domain });
   const roleIds = new Map<string, string>();
@@ -179,7 +189,7 @@ async function fill(
   const user = await insertUser(core, transaction, {
     name: admin.username,
     domainId: defaultDomainId,
-    passwordHash,
+    passwordHash: pendingHash,
     defaultProjectId: adminProjectId,
   });
   const grant = { actor_type: 'user', actor_id: user.id, role_id: roleId, inherited: 0 } as const;

@@ -1,10 +1,11 @@
 import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { sql } from 'kysely';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isFailure, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
-import { Passwords } from './passwords.ts';
+import { Passwords, pendingHash } from './passwords.ts';
 import { adminToken, call, logIn } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
 import { Keyring } from './tokens/keyring.ts';
@@ -211,6 +212,17 @@ describe('the first start', () => {
     const projects = await call(cloud, 'GET', '/v3/projects?name=admin', { token });
     const [project] = projects.body.projects as { id: string }[];
     expect(users.body.users).toMatchObject([{ default_project_id: project?.id }]);
+  });
+
+  it('hashes the password that an interrupted first start left, and no later one', async () => {
+    const { identity, admin, state } = cloud;
+    const works = (password: string) => identity.authenticatePassword('admin:admin', password);
+    await sql`update identity_password set hash = ${pendingHash}`.execute(state.db);
+    expect(await identity.hasPassword('admin', admin.password)).toBe(false);
+    await identity.hashFirstPassword(admin.password);
+    await identity.hashFirstPassword('another password');
+    expect(await works(admin.password)).toBeDefined();
+    expect(await identity.hasPassword('admin', 'another password')).toBe(false);
   });
 
   it('happens once', async () => {

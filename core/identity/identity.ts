@@ -75,6 +75,8 @@ export interface Identity {
     endpoints: readonly CatalogEntry[],
     former?: readonly ProjectSummary[],
   ): Promise<boolean>;
+  /** Call after `bootstrap`, at every start: a new administrator's password works only then. */
+  hashFirstPassword(password: string): Promise<void>;
   /** TempAuth login by `project:user`; undefined for bad credentials. */
   authenticatePassword(projectUser: string, password: string): Promise<IssuedToken | undefined>;
   /**
@@ -198,6 +200,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       else core.isCatalogPending = true;
       return first;
     },
+    hashFirstPassword: (password) => accounts.hashFirstPassword(password),
     authenticatePassword: (projectUser, password) => accounts.logIn(projectUser, password),
     validateToken: async (token, request) => {
       const info = await tokens.validate(token);

@@ -54,15 +54,6 @@ export function isRenewalDue(certificate: string, clock: Clock, days = renewDays
 export const isCaRenewalDue = (certificate: string, clock: Clock): boolean =>
   isRenewalDue(certificate, clock, caRenewDays);
 
-/** For the NBD server and the cluster port. */
-export function ensureNbdCertificate(
-  folder: DataFolder,
-  context: SigningContext,
-): Promise<TlsIdentity> {
-  const hosts = ['localhost', '127.0.0.1', '::1'];
-  return ensureCertificate(folder, { file: 'nbd', name: 'nbd', hosts }, context);
-}
-
 /** In `secrets`: the lasting fingerprints of removed members' certificates, one on each line. */
 export const revokedFile = 'revoked-certificates';
 

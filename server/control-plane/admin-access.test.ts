@@ -26,7 +26,7 @@ test('credentials that a removed member knew do not return from the environment'
   const chosen = { password: 'old', accessKey: 'root', secretKey: 'old' };
   const admin = { username: 'root', ...chosen };
   const access = new AdminAccess(partial({ identity, admin, log: { warn() {} } }));
-  Object.assign(access, { store: (changed: object) => Object.assign(admin, changed) });
+  Object.assign(access, { save: (changed: object) => Object.assign(admin, changed), write() {} });
 
   await access.rotate('random', true);
   await access.apply(chosen);

@@ -132,7 +132,7 @@ export class AdminAccess {
       one ? digestOf(one) : [],
     );
     if (digests.some((one) => !applied.includes(one)))
-      await this.store({ applied: [...new Set([...applied, ...digests])] });
+      await this.save({ applied: [...new Set([...applied, ...digests])] });
   }
 
   /** Applies what differs from the stored credentials, so a change through the API lasts. */
@@ -174,9 +174,13 @@ export class AdminAccess {
   }
 
   private async store(changed: Partial<AdminCredentials>): Promise<void> {
+    await this.save(changed);
+    await this.write();
+  }
+
+  private async save(changed: Partial<AdminCredentials>): Promise<void> {
     Object.assign(this.admin, changed);
     const path = this.parts.folder.path('secrets', 'admin.json');
     await writeAdminCredentials(this.parts.folder.disk, path, this.admin);
-    await this.write();
   }
 }

@@ -4,6 +4,7 @@ import type { Undo } from '#common';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ApiServer, RevocationLog } from '#core/identity';
 import { followStoredBytes } from '#core/usage';
+import { sqlitePathIn } from '#failover/database/sqlite-file';
 import { databaseAccess, openSoleLog } from '#failover/database-access';
 import type { SoleLog } from '#failover/ring-log/sole-log';
 import type { HostingMember } from '#hosts/members/member-hosts';
@@ -41,6 +42,7 @@ import { tenantCalls } from './calls/tenant-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import { websiteUrls } from './calls/website-urls.ts';
 import { type ControlCore, openControlCore } from './core.ts';
+import { copyTemplateIfNew } from './database-template.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { revocationLogOf, unlessStorageFails } from './recovery/follow-revocations.ts';
@@ -103,6 +105,9 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   const store = { folder, masterKeys, tables: data.tables };
   const hasSoleLog = member === undefined && parts.preparesMachine && settings.state.url === '';
   const soleLog = hasSoleLog ? await openSoleLog(store, context) : undefined;
+  // A simulated machine has its own SQLite.
+  if (hasSoleLog && context.machine.openSqlite === undefined)
+    await copyTemplateIfNew(folder.disk, sqlitePathIn(folder));
   const database = member
     ? await databaseAccess({ ...store, member }, context, opened)
     : soleLog && { commitLog: soleLog };
@@ -126,7 +131,6 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     },
     opened,
   );
-  await soleLog?.start(opened);
   const { identity, state, admin } = core;
   const revocations = revocationLogOf(identity, data.tables);
   // Before S3 and Swift listen.
@@ -177,6 +181,8 @@ export async function openServices(
   const { baseAddress, core, data, access, objectApi, context } = parts;
   const { identity, admin } = core;
   const { objects, tls } = data;
+  await identity.hashFirstPassword(admin.password);
+  await parts.soleLog?.start(opened);
   const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
   const isRestored = parts.folder.files.existsSync(restoreMarkerPath(parts.folder));

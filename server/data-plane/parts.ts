@@ -8,6 +8,7 @@ import type { FolderKeys } from '#membership/keys/folder-keys';
 import type { MemberSlot } from '#membership/members/member-slot';
 import type { Membership } from '#membership/membership';
 import type { BaseAddress } from '#membership/ports';
+import type { OwnCertificates } from '#membership/tls/own-certificates';
 import type { PublicTls } from '#membership/tls/public-tls';
 import type { RollbackGuard } from '#membership/witness/rollback-guard';
 import type { DeviceService, TlsIdentity } from '#wire';
@@ -34,6 +35,7 @@ export interface DataPlaneParts {
   readonly soleCoordinator: boolean;
   /** For connections to other nodes; renewed in place. */
   readonly nodeTls: TlsIdentity;
+  readonly issuer: OwnCertificates;
   /** The certificate of the public listeners, if `pileus prepare` wrote one. */
   readonly tls?: PublicTls;
   /** Absent under `pileus run`, as is `members`. */

@@ -8,7 +8,7 @@ import { currentRelease } from '#membership/map-release';
 import { NodeSessions } from '#membership/nodes/node-sessions';
 import { raiseReleaseMin } from '#membership/raise-release';
 import { RingChange } from '#membership/ring/ring-change';
-import { ensureNbdCertificate, keepRenewed } from '#membership/tls/certificates';
+import { nbdCertificate } from '#membership/tls/own-certificates';
 import type { CodingPolicy } from '#objects';
 import type { Cluster } from '#quorum';
 import type { Replicator } from '#replicator';
@@ -41,7 +41,7 @@ export async function openStorage(
   opened: Undo,
 ): Promise<Storage> {
   const { folder, membership, members } = parts;
-  const { settings, log, clock } = context;
+  const { settings, log } = context;
   const slowCalls = new SlowCalls(context.workers?.counters.slowCalls);
   const cluster = openCluster({ ...parts, workers: context.workers, slowCalls }, context, opened);
   const lease = () => members?.hooks()?.lease;
@@ -65,9 +65,8 @@ export async function openStorage(
   membership.peerReleases.push(() => links.releases());
   const endUpgrade = (signal: AbortSignal) => raiseReleaseMin(membership, currentRelease, signal);
   await runOneTimeSteps('storage', { endUpgrade }, context, opened);
-  const renew = () => ensureNbdCertificate(folder, context);
   return {
-    certificates: keepRenewed(await renew(), { renew, log, clock }, opened),
+    certificates: await parts.issuer.open(nbdCertificate),
     cluster,
     workers,
     replicator,

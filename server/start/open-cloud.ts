@@ -24,7 +24,7 @@ import { withReserve } from '#membership/folder/space-reserve';
 import { FolderKeys } from '#membership/keys/folder-keys';
 import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
-import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
+import { connectNodes } from '#membership/nodes/node-connections';
 import type { BaseAddress } from '#membership/ports';
 import {
   type ClusterRecord,
@@ -32,6 +32,7 @@ import {
   type MemberEntry,
 } from '#membership/record/cluster-record';
 import { ensureMap } from '#membership/ring/first-map';
+import { controllerCertificate, ownCertificates } from '#membership/tls/own-certificates';
 import { readFirstStart } from '../control-plane/first-start.ts';
 import { openDevices } from '../data-plane/devices.ts';
 import { openGuard } from '../data-plane/open-guard.ts';
@@ -161,7 +162,9 @@ export async function openCloud(
       startsWithoutDevices: isMember,
     });
     opened.add(() => closeDevices(devices, clock));
-    const nodeTls = await openControllerCertificate(folder, context, opened);
+    const isDeferred = !isMember && existing === undefined;
+    const issuer = ownCertificates({ folder, isDeferred }, context, opened);
+    const nodeTls = await issuer.open(controllerCertificate);
     const membership: Membership = new Membership({
       map,
       log,
@@ -205,6 +208,7 @@ export async function openCloud(
         ...parts,
         ownDevices: stoppable,
         nodeTls,
+        issuer,
         supervisor,
         controlPlane,
         isMember,

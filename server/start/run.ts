@@ -36,6 +36,7 @@ import {
   readNodeCertificate,
   readRequired,
 } from '#membership/tls/node-certificate';
+import { ownCertificates } from '#membership/tls/own-certificates';
 import { decodeRingFile } from '#ring';
 import { type CallHandler, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { openGuard } from '../data-plane/open-guard.ts';
@@ -262,6 +263,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
       {
         folder,
         nodeTls: tls,
+        issuer: ownCertificates({ folder, isDeferred: false }, context, opened),
         baseAddress,
         membership,
         guard: await openGuard({ folder, expectsWitnesses: false }, context, opened),

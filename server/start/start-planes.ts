@@ -25,6 +25,7 @@ import { refuseOriginalSystems } from '../original-systems.ts';
 import { listenAtApiPort } from '../planes/api-port.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { ServerContext } from '../process/context.ts';
+import { reloadAllCertificates } from '../workers/device-workers.ts';
 import { MemberSwitch } from './member-switch.ts';
 
 export interface StartParts extends Omit<DataPlaneParts, 'control' | 'members'> {
@@ -67,7 +68,8 @@ export async function startPlanes(
     await awaitRefilledQuorum(plane.membership, context.clock);
 
   // 2. NBD and the cluster port. Guests that the control plane starts need their disks.
-  await listenForVolumes(plane, context, opened);
+  const { issuer } = parts;
+  if (!issuer.isDeferred) await listenForVolumes(plane, context, opened);
   searchLostLogs(plane, context, opened);
   if (only === 'all') {
     const { quiesceContainers } = await import('#compute-hooks/drivers/container/quiesce');
@@ -111,6 +113,12 @@ export async function startPlanes(
     context,
     opened,
   );
+  // A new folder has neither guests nor storage nodes, so S3 does not wait for step 2.
+  if (issuer.isDeferred) {
+    await issuer.issue();
+    await reloadAllCertificates(context);
+    await listenForVolumes(plane, context, opened);
+  }
   // Likewise, its services use these listeners.
   opened.add(() => controlProcess.close());
 

@@ -56,6 +56,7 @@ async function open(name: string): Promise<ControlCore> {
     { catalog: [], identityChanged: async () => {} },
     opened,
   );
+  await controller.identity.hashFirstPassword(controller.admin.password);
   controller.operations.add([sampleWorkflow, childWorkflow]);
   // There is no store to compare the database with.
   controller.operations.restore.markChecked();

@@ -102,6 +102,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
       url: options.objectUrl ?? 'http://127.0.0.1:1/v1/AUTH_%(project_id)s',
     },
   ]);
+  await identity.hashFirstPassword(admin.password);
   return {
     identity,
     state,
