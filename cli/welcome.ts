@@ -32,7 +32,7 @@ export function renderWelcome(
     `Pileus is up${isStorage ? ' (storage only)' : ''}${caveatOf(status)}.`,
     ...renderOutages(status).map((outage) => `  ! ${outage}`),
   ];
-  const untested = `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`;
+  const untested = `Servers and networks are untested on ${distribution.name}: see docs/operator/install.md#supported-systems`;
   const sections = isInImage()
     ? [renderInContainer(info), renderMissing(missing)]
     : [

@@ -34,7 +34,7 @@ export const s3Settings = declareSettings({
     type: 'switch',
     default: false,
     about:
-      'Serve the requests that MinIO serves and Amazon refuses, as `docs/user/from-minio.md` lists. `pileus server` turns it on.',
+      'Serve the requests that MinIO serves and Amazon refuses, as `docs/operator/migrate.md` lists. `pileus server` turns it on.',
   },
   clockSkewMaxS: {
     type: 'integer',

@@ -89,7 +89,7 @@ export const s3Sections: readonly string[] = [
   '',
   'S3 Control: ListTagsForResource, TagResource and UntagResource work on buckets; its other operations return NotImplemented.',
   '',
-  "MinIO's extensions: `/minio/health/live`, `ready`, `cluster` and `cluster/read` work, and so do auto-extract and `metadata=true`; [Moving from MinIO](user/from-minio.md#extensions-of-s3) lists the others. `?maintenance=true`, the metrics API and the event stream of `mc watch` return NotImplemented.",
+  "MinIO's extensions: `/minio/health/live`, `ready`, `cluster` and `cluster/read` work, and so do auto-extract and `metadata=true`; [Moving from MinIO](operator/migrate.md#extensions-of-s3) lists the others. `?maintenance=true`, the metrics API and the event stream of `mc watch` return NotImplemented.",
   "MinIO's admin API, version 3: the calls of `mc admin user`, `group`, `policy`, `accesskey` and `info`, and of `mc quota`. Its other calls return NotImplemented.",
   'Not implemented: the notification events `s3:Replication:*`; STS with LDAP, client certificates or a plugin; service accounts of OpenID users.',
   '',

@@ -1,9 +1,9 @@
 /**
- * The drill of docs/regions.md between clusters of three members, 100 ms apart, with a member
+ * The tutorial's drill between clusters of three members, 100 ms apart, with a member
  * killed in each. The test starts and destroys the clouds; all other commands run as printed.
  * Prints the lag and the cost of a PUT, for PILEUS_TEST_SECONDS (30) at 100 PUTs a second.
  */
-// @covers regions mirrors docs/regions.md
+// @covers regions mirrors docs/tutorial/two-regions.md
 // @needs root namespaces procps vde2 images awscli python3-openstackclient python3-cinderclient python3-swiftclient
 
 import { randomBytes } from 'node:crypto';

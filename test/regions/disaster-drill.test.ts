@@ -1,8 +1,8 @@
 /**
- * The drills of docs/regions.md as printed, and the real clients' other replication commands.
+ * The tutorial's drills as printed, and the real clients' other replication commands.
  * PILEUS_TEST_ROUNDS (1) repeats the disaster drill, each time on new clouds.
  */
-// @covers regions mirrors docs/regions.md
+// @covers regions mirrors docs/tutorial/two-regions.md
 // @needs root namespaces procps images awscli python3-openstackclient python3-cinderclient python3-swiftclient
 
 import * as fs from 'node:fs';
@@ -43,7 +43,7 @@ for (let round = 1; round < rounds; round++)
 
 test('the disaster drill works as printed, and so does the return of a region', async () => {
   const mark = 'the second drill begins';
-  const returning = scriptOf('regions.md', 'A region that returns');
+  const returning = scriptOf('tutorial/two-regions.md', 'A region that returns');
   const [first = '', second] = (await run(`${drillScript}echo ${mark}\n${returning}`)).split(mark);
   expectDrillOutput(first);
   expect(second).toMatch(/^ordered in lyon$/m);

@@ -1,8 +1,8 @@
-/** The disaster drill of docs/regions.md, and what it must print. */
+/** The disaster drill of docs/tutorial/two-regions.md, and what it must print. */
 import { expect } from 'vitest';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 
-export const drillScript = scriptOf('regions.md', 'Disaster drill');
+export const drillScript = scriptOf('tutorial/two-regions.md', 'Disaster drill');
 
 /** The script's own `cmp` commands have checked the large objects and the locked version. */
 export function expectDrillOutput(printed: string): void {

@@ -303,7 +303,7 @@ groups:
         annotations:
           summary: 'The backup to {{ $labels.target }} is overdue'
           description: 'Run `pileus backup status`, correct the cause, then run `pileus backup run`.'
-          runbook: docs/operator/offsite-backup.md#schedule-and-retention
+          runbook: docs/operator/backup.md#schedule-and-retention
 
       - alert: PileusBackupProblem
         expr: |-
@@ -314,7 +314,7 @@ groups:
         annotations:
           summary: 'A backup or restore of cloud {{ $labels.job }} has failed or is damaged{{ with $labels.target }}: {{ . }}{{ end }}'
           description: 'Run `pileus backup status`, which gives the cause.'
-          runbook: docs/operator/offsite-backup.md
+          runbook: docs/operator/backup.md#off-site-backups
 
       - alert: PileusJobFailing
         expr: max without (instance, pod) (pileus_background_work_failing_seconds{work!="data plane"})
@@ -448,7 +448,7 @@ groups:
         annotations:
           summary: 'Region {{ $labels.region }} is {{ $value | humanizeDuration }} behind'
           description: Check the link to it. A year means that the lag is unknown.
-          runbook: docs/operator/joined-regions.md#lag
+          runbook: docs/operator/regions.md#lag
 
       - alert: PileusRegionUnderReplicated
         expr: max without (instance, pod) (pileus_region_under_replicated) > 0
@@ -457,7 +457,7 @@ groups:
         annotations:
           summary: '{{ $value }} resources of the kind {{ $labels.kind }} have fewer copies than they asked for'
           description: '`pileus status` names them. Restore or replace the missing region.'
-          runbook: docs/operator/joined-regions.md#replacing-a-lost-region
+          runbook: docs/operator/regions.md#replacing-a-lost-region
 
       - alert: PileusRegionRolledBack
         expr: time() - max without (instance, pod) (pileus_region_rollback_timestamp_seconds) < 86400
@@ -465,7 +465,7 @@ groups:
         annotations:
           summary: 'Region {{ $labels.region }} was rolled back'
           description: 'Run `pileus status`, and verify the copies in that region.'
-          runbook: docs/operator/joined-regions.md#a-region-that-was-rolled-back
+          runbook: docs/operator/regions.md#a-region-that-was-rolled-back
 
       - alert: PileusNetworkOutOfSync
         expr: |-
@@ -476,7 +476,7 @@ groups:
         annotations:
           summary: 'OVN on {{ $labels.instance }} does not have the current networks'
           description: 'Run `pileus network status`.'
-          runbook: docs/operator/troubleshooting.md#networks
+          runbook: docs/operator/host-networking.md#troubleshooting
 
       - alert: PileusNetworkRowsRefused
         expr: pileus_network_rows_refused > 0
@@ -485,7 +485,7 @@ groups:
         annotations:
           summary: 'OVN on {{ $labels.instance }} has rejected {{ $value }} rows'
           description: '`pileus network status` lists the resources.'
-          runbook: docs/operator/troubleshooting.md#networks
+          runbook: docs/operator/host-networking.md#troubleshooting
 
       - alert: PileusNetworkUnstable
         expr: |-
@@ -495,4 +495,4 @@ groups:
         annotations:
           summary: 'OVN on {{ $labels.instance }} had to be restarted or repaired'
           description: 'Run `pileus network status`, and check whether another program changes OVN.'
-          runbook: docs/operator/troubleshooting.md#networks
+          runbook: docs/operator/host-networking.md#troubleshooting

@@ -1,7 +1,7 @@
 /**
  * How MinIO matches a statement, as of its release of January 2025. Where it would ignore a Deny
  * that plainly names a request, the Deny holds here. `test/external/minio/policies.test.ts`
- * compares both servers, and docs/user/from-minio.md lists the differences.
+ * compares both servers, and docs/operator/migrate.md lists the differences.
  */
 import { Buffer } from 'node:buffer';
 import { conditionHolds } from './condition-operators.ts';

@@ -34,7 +34,7 @@ export const needsMinio = ({ root }: Drive, why: string): Failure =>
   new Failure(
     'conflict',
     'minio-data',
-    `${root} ${why}, which Pileus cannot read and has left untouched. Keep MinIO running on it, start Pileus on an empty folder or volume with the same root user, and set PILEUS_MIGRATE_FROM=http://MINIO-HOST:9000 (see docs/user/from-minio.md)`,
+    `${root} ${why}, which Pileus cannot read and has left untouched. Keep MinIO running on it, start Pileus on an empty folder or volume with the same root user, and set PILEUS_MIGRATE_FROM=http://MINIO-HOST:9000 (see docs/operator/migrate.md)`,
   );
 
 export async function checkFormat(drive: Drive): Promise<void> {

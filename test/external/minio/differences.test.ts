@@ -1,6 +1,6 @@
 /**
  * The corpus goes to `pileus server` and to a real MinIO. Every difference must have its line in
- * docs/user/from-minio.md. It needs `micromamba`.
+ * docs/operator/migrate.md. It needs `micromamba`.
  */
 // @covers proxy/s3
 import { hash } from 'node:crypto';
@@ -18,7 +18,7 @@ import { explanations } from './explanations.ts';
 import { corpus, type Sample, starts } from './request-corpus.ts';
 
 const scratch = scratchFolder('minio-differences');
-const guide = fs.readFileSync(join(root, 'docs/user/from-minio.md'), 'utf8');
+const guide = fs.readFileSync(join(root, 'docs/operator/migrate.md'), 'utf8');
 let program: string;
 
 beforeAll(async () => {

@@ -1,4 +1,4 @@
-/** Each kind of difference from MinIO, and the words of its line in docs/user/from-minio.md. */
+/** Each kind of difference from MinIO, and the words of its line in docs/operator/migrate.md. */
 
 /** A difference reads `SAMPLE: FACT: MINIO'S -> OURS`. */
 export const explanations: readonly (readonly [RegExp, string])[] = [

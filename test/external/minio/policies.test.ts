@@ -159,7 +159,7 @@ const stricterCases: Readonly<Record<string, (one: RandomStatement, probe: Probe
 };
 
 test('the manual lists every stricter answer', () => {
-  const manual = fs.readFileSync(join(root, 'docs/user/from-minio.md'), 'utf8');
+  const manual = fs.readFileSync(join(root, 'docs/operator/migrate.md'), 'utf8');
   for (const row of Object.keys(stricterCases)) expect(manual).toContain(`| ${row}`);
 });
 

@@ -38,7 +38,7 @@ async function installMc(): Promise<string> {
 
 testGuides({
   'user/iam.md': { before: installMc, prints: ['nightly-export', '"LastUsedDate"'] },
-  'user/from-minio.md': {
+  'operator/migrate.md': {
     before: startMinio,
     after: "aws --endpoint-url $AWS_ENDPOINT_URL s3api head-object --bucket uploads --key 'a b'",
     prints: ['"ContentType": "text/csv"', '"team": "red"'],
