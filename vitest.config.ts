@@ -59,7 +59,7 @@ function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
       experimental: { viteModuleRunner: false, nodeLoader: false },
       isolate: !sharesProcess,
       execArgv: sharesProcess ? sharedProcessFlags : [],
-      // Release tests measure, so each has the machine to itself.
+      // `--long` decides which of these run side by side, and starts a vitest for each.
       maxWorkers: isOnRequest ? 1 : filesAtOnce,
       sequence: { groupOrder: Number(isOnRequest) },
       testTimeout: timeoutMs,

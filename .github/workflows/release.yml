@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { persist-credentials: false, fetch-depth: 0 }
       - run: tools/release/release.sh check "$GITHUB_REF_NAME"
       - run: ./pileus test
@@ -33,7 +33,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { persist-credentials: false }
       - name: Build the Debian package
         run: >
@@ -46,7 +46,7 @@ jobs:
         run: tools/release/release.sh try docker localhost/pileus
       - run: tools/release/release.sh list docker localhost/pileus >"dist/DEPENDENCIES-${{ matrix.architecture }}.tsv"
       - run: docker save --output "dist/image-${{ matrix.architecture }}.tar" localhost/pileus
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.architecture }}
           path: dist
@@ -62,9 +62,9 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { persist-credentials: false, fetch-depth: 0 }
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { path: dist, merge-multiple: true }
       - name: Log in
         run: |

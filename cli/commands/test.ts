@@ -1,12 +1,24 @@
 /** `pileus test`. The runner is in `test/runner/`. */
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { loadFromCheckout } from '../checkout.ts';
 import { integerArgument } from './options.ts';
+
+export interface Shard {
+  /** From 1. */
+  readonly index: number;
+  readonly count: number;
+}
 
 export interface TestOptions {
   readonly all?: boolean;
   readonly rest?: boolean;
   readonly release?: boolean;
+  readonly long?: boolean;
+  readonly shard?: Shard;
+  readonly resume?: boolean;
+  readonly record?: boolean;
+  readonly jobs?: number;
+  readonly triggers?: boolean;
   readonly changed?: boolean;
   readonly base?: string;
   readonly kind?: string;
@@ -23,6 +35,15 @@ interface Runner {
   runTests(filters: readonly string[], options: TestOptions): Promise<boolean>;
 }
 
+const longOption = (flags: string, about: string): Option =>
+  new Option(flags, `like --long, but ${about}`).implies({ long: true });
+
+function shardArgument(text: string): Shard {
+  const [, index = 0, count = 0] = /^(\d{1,3})\/(\d{1,3})$/.exec(text)?.map(Number) ?? [];
+  if (index >= 1 && index <= count) return { index, count };
+  throw new InvalidArgumentError('expected a part and the number of parts, such as 3/8.');
+}
+
 export function testCommand(): Command {
   return new Command('test')
     .description('run the tests; without options, those that need no root and no system package')
@@ -35,6 +56,26 @@ export function testCommand(): Command {
         "what a release needs, in at most two hours: both tiers, the upgrade tests, Ceph's s3-tests, Swift's functional tests and a storm",
       ).conflicts(['all', 'rest', 'changed', 'name']),
     )
+    .addOption(
+      new Option(
+        '--long',
+        "the long tests, several at once, with each file's result as it ends and its output in .cache/long-tests",
+      ).conflicts(['all', 'rest', 'release', 'name', 'mutate']),
+    )
+    .addOption(
+      longOption('--shard <n/m>', 'only the nth of m parts of equal duration').argParser(
+        shardArgument,
+      ),
+    )
+    .addOption(longOption('--resume', 'only the files that did not pass their last run'))
+    .addOption(
+      longOption(
+        '--jobs <n>',
+        'at most so many files at once (default: two more than the processors, or 1 with --thorough)',
+      ).argParser(integerArgument(1, 64)),
+    )
+    .addOption(longOption('--record', 'also store the durations, by which the shards are balanced'))
+    .option('--triggers', 'print what runs each test file in CI, and run nothing')
     .option('--changed', 'only the files that uncommitted changes and unpushed commits can affect')
     .addOption(
       new Option(
@@ -50,7 +91,7 @@ export function testCommand(): Command {
     )
     .option(
       '--kind <kind>',
-      'only one kind: tidy, unit, formats, sim, end-to-end, cluster, conformance, release, install (the last two run only when they are named)',
+      'only one kind: tidy, unit, formats, sim, end-to-end, cluster, conformance, release, install (the last two are the long tests)',
     )
     .option('--name <pattern>', 'only tests whose title matches this regular expression')
     .option('--list', 'print the selected files and what they need, and run nothing')

@@ -63,8 +63,12 @@ export function removeNamespaces(these: SimulatedNetwork, names: readonly string
 
 export function ip(...args: string[]): void {
   const ran = run(args);
-  if (ran.status === 0) return;
-  throw new Failure('denied', 'no-namespaces', `ip ${args.join(' ')}: ${ran.stderr.trim()}`);
+  if (ran.status !== 0)
+    throw new Failure('denied', 'no-namespaces', `ip ${args.join(' ')}: ${ran.stderr.trim()}`);
+  // The test runner finds the devices of a killed run by their group.
+  const group = process.env.PILEUS_TEST_LINK_GROUP;
+  const device = /^(?:link|tuntap) add (\S+)/.exec(args.join(' '))?.[1];
+  if (group !== undefined && device !== undefined) ip('link', 'set', device, 'group', group);
 }
 
 /** Succeeds if the object does not exist. */

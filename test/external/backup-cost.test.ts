@@ -3,6 +3,7 @@
  * the same MinIO. `PILEUS_TEST_OBJECTS` sets their number. It needs `micromamba`.
  */
 // @covers replicator/backup
+// @alone
 // @needs restic time
 
 import * as fs from 'node:fs';

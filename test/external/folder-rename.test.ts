@@ -3,6 +3,7 @@
  * time beside that of `mc mv` in MinIO. `PILEUS_TEST_OBJECTS` sets the number of objects.
  */
 // @covers objects/tasks proxy/s3/tasks
+// @alone
 // @needs chromium
 
 import * as fs from 'node:fs';

@@ -4,6 +4,7 @@
  */
 // @needs root
 // @covers common/memory server/memory-budget.ts
+// @alone
 
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock, systemRandom } from '#common';

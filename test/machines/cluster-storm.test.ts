@@ -1,5 +1,6 @@
 /** Faults by hand and a short storm, as docs/operator/simulate-failures.md prints them. */
 // @covers test/storm cli/testbed docs/operator/simulate-failures.md
+// @alone
 // @needs root address packetFaults clockFaults procps
 
 import * as fs from 'node:fs';

@@ -6,6 +6,7 @@
  * test/cluster/storm/DESIGN.md.
  */
 // @covers quorum failover membership/members
+// @alone
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import { setTimeout as sleep } from 'node:timers/promises';

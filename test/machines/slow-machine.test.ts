@@ -1,5 +1,6 @@
 /** A frozen, half-connected or slow member fails no request. Prints the delays. */
 // @covers wire/client membership/members/liveness
+// @alone
 // @needs root namespaces procps nftables
 
 import { randomBytes } from 'node:crypto';

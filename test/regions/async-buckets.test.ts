@@ -5,6 +5,7 @@
  * PILEUS_TEST_SECONDS (60).
  */
 // @covers replicator/regions/buckets objects/regions
+// @alone
 // @needs root namespaces procps vde2 awscli python3-swiftclient
 
 import { randomBytes } from 'node:crypto';

@@ -4,6 +4,7 @@
  * Prints the lag and the cost of a PUT, for PILEUS_TEST_SECONDS (30) at 100 PUTs a second.
  */
 // @covers regions mirrors docs/tutorial/two-regions.md
+// @alone
 // @needs root namespaces procps vde2 images awscli python3-openstackclient python3-cinderclient python3-swiftclient
 
 import { randomBytes } from 'node:crypto';

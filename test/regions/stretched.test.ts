@@ -1,5 +1,6 @@
 /** One cluster over three regions that are 100 ms apart. Prints the figures that it checks. */
 // @covers quorum
+// @alone
 // @needs root namespaces procps vde2
 
 import { randomBytes } from 'node:crypto';

@@ -60,7 +60,7 @@ function outcomeOf(module: TestModule): { file: FileOutcome; problems: Problem[]
     problemsOf(`${path} > ${test.fullName}`, test.result().errors ?? []),
   );
   const { duration, collectDuration } = module.diagnostic();
-  const { processorSeconds = 0, detachedSeconds = 0 } = module.meta();
+  const { processorSeconds = 0 } = module.meta();
   const file = {
     path,
     label: labelOf({ kind: kindOf(path), onPostgresql: module.project.name === 'postgresql' }),
@@ -69,7 +69,6 @@ function outcomeOf(module: TestModule): { file: FileOutcome; problems: Problem[]
     skipped: inState('skipped').map((test) => test.fullName),
     seconds: (duration + collectDuration) / 1000,
     processorSeconds,
-    detachedSeconds,
   };
   return { file, problems: [...inTests, ...outsideTests] };
 }

@@ -19,8 +19,6 @@ export interface FileOutcome {
   readonly seconds: number;
   /** With the programs that it started. */
   readonly processorSeconds: number;
-  /** The part of `processorSeconds` that detached processes used. */
-  readonly detachedSeconds: number;
 }
 
 export interface Outcome {
@@ -33,6 +31,8 @@ export interface Outcome {
 export const folderVariable = 'PILEUS_TEST_RUN';
 
 export const selectionFile = (folder: string): string => join(folder, 'selection.json');
+/** The scratch folders of the run, one on each line. */
+export const scratchListFile = (folder: string): string => join(folder, 'scratch.txt');
 export const outcomeFile = (folder: string): string => join(folder, 'outcome.json');
 
 export const readSelection = (folder: string): TestFile[] =>

@@ -13,7 +13,7 @@ export interface Results {
   readonly outcomes: readonly Outcome[];
   readonly leftOut: readonly TestFile[];
   readonly seconds: number;
-  /** Of the runner and its children, which do not include detached processes. */
+  /** Of the runner and its descendants. */
   readonly processorSeconds: number;
 }
 
@@ -34,8 +34,7 @@ export function renderReport(results: Results): string {
   const files = results.outcomes.flatMap((outcome) => outcome.files);
   const { passed, failed, skipped } = totalsOf(results);
   const seconds = Math.round(results.seconds);
-  const detached = sumOf(files.map(({ detachedSeconds }) => detachedSeconds));
-  const processorSeconds = Math.round(results.processorSeconds + detached);
+  const processorSeconds = Math.round(results.processorSeconds);
   const sections = [
     costliest(files),
     // Repeated at the end, because CI logs are truncated at the start.
@@ -115,18 +114,12 @@ function leftOut({ request, leftOut: files }: Results): string[] {
       `    as root: ${commandOf({ ...request, all: true })}   (only these: ${rest}; add --list to see them)`,
     );
   }
-  const subjects = {
-    release: 'long storms, external suites and the guides',
-    install: 'packages and upgrades on a clean system',
-  } as const;
-  for (const kind of ['release', 'install'] as const) {
-    const count = files.filter((file) => file.kind === kind).length;
-    if (count === 0) continue;
+  const long = files.length - second.length;
+  if (long > 0)
     lines.push(
-      `  ${filesOf(count)} with ${subjects[kind]}`,
-      `    as root: ${commandOf({ ...request, all: false, rest: false, kind })}`,
+      `  ${filesOf(long)} with storms, external suites, guides, packages and upgrades`,
+      `    as root: ${commandOf({ ...request, all: false, rest: false, long: true })}`,
     );
-  }
   return lines.length === 0 ? [] : ['Left out:', ...lines];
 }
 

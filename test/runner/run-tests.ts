@@ -11,8 +11,10 @@ import { createCanRun, installNeeds, requireRoot } from './needs.ts';
 import { processorSeconds } from './processor-time.ts';
 import { releaseMinutesMax } from './release-suites.ts';
 import { renderList, renderReport, totalsOf } from './report.ts';
+import { hasPassed, runLong } from './run-long.ts';
 import { runVitest } from './run-vitest.ts';
 import { commandOf, matches, type Request, select } from './selection.ts';
+import { renderTriggers } from './shards.ts';
 import { listTestFiles, root, type TestFile } from './test-files.ts';
 
 /** Returns whether they passed. */
@@ -22,7 +24,7 @@ export async function runTests(filters: readonly string[], options: TestOptions)
     const { runMutation } = await import('./mutation/run-mutation.ts');
     return runMutation({ ...options, filters });
   }
-  const { all, rest, release, changed, base, name, seed } = options;
+  const { all, rest, release, long, shard, changed, base, name, seed } = options;
   const minutes = options.minutes ?? (release ? releaseMinutesMax : Number.POSITIVE_INFINITY);
   const startedMs = performance.now();
   const request: Request = {
@@ -31,22 +33,30 @@ export async function runTests(filters: readonly string[], options: TestOptions)
     all,
     rest,
     release,
+    long,
+    shard,
     changed,
     base,
   };
   const files = listTestFiles();
+  if (options.triggers === true) {
+    print(renderTriggers(files));
+    return true;
+  }
   const matching = select(files, request, createCanRun(options.skipPackages === true));
-  const long = files.filter(
+  const longFiles = files.filter(
     ({ tier, path }) =>
       tier === 'on-request' &&
       request.kind === undefined &&
       release !== true &&
+      long !== true &&
       (filters.length === 0 || filters.some((filter) => matches(path, filter))),
   );
-  const candidates = { ...matching, leftOut: [...matching.leftOut, ...long] };
+  const candidates = { ...matching, leftOut: [...matching.leftOut, ...longFiles] };
   const narrowed = changed === true ? selectChanged(candidates, base) : undefined;
   if (narrowed !== undefined) print(narrowed.explanation);
-  const { selected, leftOut } = narrowed ?? candidates;
+  const { selected: wanted, leftOut } = narrowed ?? candidates;
+  const selected = wanted.filter((file) => options.resume !== true || !hasPassed(file));
   if (options.list === true) {
     if (selected.length > 0) print(renderList(selected));
     return true;
@@ -55,14 +65,17 @@ export async function runTests(filters: readonly string[], options: TestOptions)
   if (options.skipPackages !== true) await installNeeds(selected);
 
   const isWhole = filters.length === 0 && request.kind === undefined && name === undefined;
-  const checking = isWhole && rest !== true ? runChecks() : [];
+  const checking = isWhole && rest !== true && long !== true ? runChecks() : [];
   if (selected.some(({ kind }) => startsClouds(kind))) bundleSources();
   const run = { seed, thorough: options.thorough === true, endMs: startedMs + minutes * 60_000 };
   const outcomes = [];
   for (const [tier, ofTier] of byTier(selected)) {
     const title = tier === 'on-request' ? 'long tests' : `${tier} tier`;
     print(`── ${title}: ${ofTier.length} files`);
-    outcomes.push(await runVitest(ofTier, { ...run, tier, name }));
+    const each = { ...run, tier, name, jobs: options.jobs, record: options.record === true };
+    outcomes.push(
+      ...(long === true ? await runLong(ofTier, each) : [await runVitest(ofTier, each)]),
+    );
   }
 
   const checks = await checking;

@@ -1,5 +1,4 @@
 /** Runs the selected files of one tier in one pool of vitest's processes. */
-import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +11,7 @@ import {
   selectionFile,
   withRunFailure,
 } from './outcome.ts';
+import { startKept } from './start-kept.ts';
 import { root, type TestFile, type Tier } from './test-files.ts';
 
 export interface RunOptions {
@@ -32,7 +32,11 @@ const environmentOf: Readonly<Record<Tier, NodeJS.ProcessEnv>> = {
   'on-request': { PILEUS_TEST_WORKERS: process.env.PILEUS_TEST_WORKERS ?? '1' },
 };
 
-export async function runVitest(files: readonly TestFile[], options: RunOptions): Promise<Outcome> {
+export async function runVitest(
+  files: readonly TestFile[],
+  options: RunOptions,
+  output: number | 'inherit' = 'inherit',
+): Promise<Outcome> {
   const { tier, seed, thorough, name, endMs } = options;
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-test-'));
   fs.writeFileSync(selectionFile(folder), JSON.stringify(files));
@@ -43,12 +47,12 @@ export async function runVitest(files: readonly TestFile[], options: RunOptions)
     'native',
     ...(name === undefined ? [] : ['--testNamePattern', name]),
   ];
-  const child = spawn(join(root, 'node_modules/.bin', 'vitest'), args, {
-    cwd: root,
-    stdio: 'inherit',
-    ...(Number.isFinite(endMs)
-      ? { timeout: Math.max(1, Math.round(endMs - performance.now())) }
-      : {}),
+  const child = startKept([join(root, 'node_modules/.bin', 'vitest'), ...args], {
+    output,
+    hasOwnMounts: files.some(({ needs }) => needs.includes('root')),
+    ...(Number.isFinite(endMs) && {
+      timeoutMs: Math.max(1, Math.round(endMs - performance.now())),
+    }),
     env: {
       ...process.env,
       ...environmentOf[tier],

@@ -3,6 +3,7 @@ import { withCode } from '#common/testing/failures';
 import { packagesOf } from './needs.ts';
 import { renderReport } from './report.ts';
 import { matches, type Request, select } from './selection.ts';
+import { planShards } from './shards.ts';
 import { labelOf, root, runsOf, type TestFile } from './test-files.ts';
 
 const files = Object.entries({
@@ -90,6 +91,18 @@ test.each([
 test('a slow file is in the second tier, and needs nothing', () =>
   expect(runsOf('ring/long.test.ts', '// @slow\n')).toMatchObject([{ tier: 'second', needs: [] }]));
 
+test('the shards have equal durations, and a file without a record counts too', () => {
+  const seconds = { a: 400, b: 300, c: 200, d: 180 };
+  const pathOf = (name: string) => `test/long/${name}.test.ts`;
+  const long = [...Object.keys(seconds), 'new'].flatMap((name) => runsOf(pathOf(name), ''));
+  const durations = Object.fromEntries(
+    Object.entries(seconds).map(([name, s]) => [pathOf(name), s]),
+  );
+  const shards = planShards([...files.slice(0, 3), ...long], 2, durations);
+  expect(long.map(({ path }) => shards.get(path))).toEqual([1, 2, 2, 1, 2]);
+  expect(shards.size).toBe(5);
+});
+
 test('a need is a privilege, a feature or a package', () =>
   expect(packagesOf(['root', 'failover', 'wrk', 'wrk'])).toEqual(['wrk']));
 
@@ -101,7 +114,6 @@ test('the report names skipped tests, what was left out, and the command for eac
     failed: 0,
     seconds: 1,
     processorSeconds: 3,
-    detachedSeconds: 2,
   };
   const report = renderReport({
     request: { filters: [] },
@@ -109,13 +121,13 @@ test('the report names skipped tests, what was left out, and the command for eac
     outcomes: [{ files: [{ ...file, skipped: ['a ring'] }], failedOutside: 0, problems: [] }],
     leftOut: files.filter(({ tier }) => tier !== 'first'),
     seconds: 61,
-    processorSeconds: 5,
+    processorSeconds: 7,
   });
   expect(report).toContain('Time: 1 min 1 s, and 7 s of processor time');
   expect(report).toContain('skipped: ring/spec.test.ts > a ring');
   expect(report).toMatch(
     /Left out:\n {2}3 test files of the second tier.*\n.*\.\/pileus test --all/,
   );
-  expect(report).toContain('./pileus test --kind release');
+  expect(report).toContain('./pileus test --long');
   expect(report.split('\n').at(-1)).toBe('2 passed, 0 failed, 1 skipped');
 });

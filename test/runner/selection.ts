@@ -1,8 +1,10 @@
 /** Which test files a command line of `pileus test` runs, and which it leaves out. */
 import { isAbsolute, normalize, relative } from 'node:path';
 import { Failure } from '#common/failure';
+import type { Shard } from '../../cli/commands/test.ts';
 import type { Kind } from './kinds.ts';
 import { selectForRelease } from './release-suites.ts';
+import { planShards } from './shards.ts';
 import { root, type TestFile } from './test-files.ts';
 
 export interface Request {
@@ -11,6 +13,8 @@ export interface Request {
   readonly all?: boolean | undefined;
   readonly rest?: boolean | undefined;
   readonly release?: boolean | undefined;
+  readonly long?: boolean | undefined;
+  readonly shard?: Shard | undefined;
   readonly changed?: boolean | undefined;
   readonly base?: string | undefined;
 }
@@ -31,16 +35,24 @@ export function select(
   request: Request,
   canRun: (file: TestFile) => boolean,
 ): Selection {
-  const { filters, kind, all, rest, release } = request;
-  const ofKind = (release === true ? selectForRelease(files) : files).filter((file) =>
-    kind === undefined ? release === true || file.tier !== 'on-request' : file.kind === kind,
-  );
+  const { filters, kind, all, rest, release, long = false, shard } = request;
+  const isWanted = (file: TestFile) => {
+    const isLong = file.tier === 'on-request';
+    if (kind !== undefined) return file.kind === kind && (isLong || !long);
+    return release === true || isLong === long;
+  };
+  const ofKind = (release === true ? selectForRelease(files) : files).filter(isWanted);
   const candidates = ofKind.filter(({ tier }) => rest !== true || tier !== 'first');
   for (const filter of filters)
     if (!candidates.some(({ path }) => matches(path, filter))) throw noMatch(files, filter);
   const matching = candidates.filter(
     ({ path }) => filters.length === 0 || filters.some((filter) => matches(path, filter)),
   );
+  if (shard !== undefined) {
+    const shards = planShards(files, shard.count);
+    const selected = matching.filter(({ path }) => shards.get(path) === shard.index);
+    return { selected, leftOut: [] };
+  }
   if (all === true || rest === true || release === true) return { selected: matching, leftOut: [] };
   const isNarrowed = kind !== undefined || filters.length > 0;
   const runs = (file: TestFile) => file.tier !== 'second' || (isNarrowed && canRun(file));
@@ -72,11 +84,14 @@ function noMatch(files: readonly TestFile[], filter: string): Failure {
   );
 }
 
-export function commandOf({ filters, kind, all, rest, release, changed, base }: Request): string {
+export function commandOf(request: Request): string {
+  const { filters, kind, all, rest, release, long, shard, changed, base } = request;
   const options = [
     all === true ? '--all' : [],
     rest === true ? '--rest' : [],
     release === true ? '--release' : [],
+    long === true ? '--long' : [],
+    shard === undefined ? [] : `--shard ${shard.index}/${shard.count}`,
     kind === undefined ? [] : `--kind ${kind}`,
     changed === true ? '--changed' : [],
     base === undefined ? [] : `--base ${base}`,

@@ -12,7 +12,6 @@ declare module 'vitest' {
   }
   interface TaskMeta {
     processorSeconds?: number;
-    detachedSeconds?: number;
   }
 }
 
@@ -28,8 +27,7 @@ export async function setUpFile(): Promise<void> {
   // biome-ignore lint/correctness/noEmptyPattern: vitest reads the fixtures from this pattern.
   afterAll(({}, { meta }) => {
     const seconds = processorSeconds();
-    meta.detachedSeconds = detachedSeconds();
-    meta.processorSeconds = seconds - countedSeconds + meta.detachedSeconds;
+    meta.processorSeconds = seconds - countedSeconds + detachedSeconds();
     countedSeconds = seconds;
   });
   if (sharesProcess) {

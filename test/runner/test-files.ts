@@ -5,6 +5,7 @@
  * - `// @needs root networks wrk` puts it into the second tier (see `needs.ts` for the words);
  * - `// @slow` does so too, for a file that needs nothing but time;
  * - `// @also postgresql` runs it on SQLite, and again on PostgreSQL in the second tier;
+ * - `// @alone` keeps other long tests from running beside it, because it measures;
  * - `// @covers proxy objects` names, for `--changed`, what it reads or runs without importing it.
  */
 import * as fs from 'node:fs';
@@ -22,6 +23,7 @@ export interface TestFile {
   readonly onPostgresql: boolean;
   readonly tier: Tier;
   readonly needs: readonly string[];
+  readonly isAlone: boolean;
 }
 
 /** The row of the report that counts it. */
@@ -48,6 +50,7 @@ export function runsOf(path: string, text: string): TestFile[] {
     onPostgresql: false,
     tier: tierOf(kind, isSlow || needs.length > 0),
     needs,
+    isAlone: /^\/\/ @alone\b/m.test(text),
   };
   const also = declared('also', text);
   if (also.length === 0) return [file];

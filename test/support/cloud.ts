@@ -13,6 +13,7 @@ import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { preloadedClient } from '../../common/testing/python-programs.ts';
 import { activeContainers } from '../../compute-hooks/drivers/container/layout.ts';
 import { powerOffGuests } from '../../compute-hooks/drivers/unmanaged-guests.ts';
+import { folderVariable, scratchListFile } from '../runner/outcome.ts';
 
 export const root = join(import.meta.dirname, '../..');
 export const launcher = join(root, 'pileus');
@@ -179,9 +180,16 @@ function listenAt(port: number): Promise<Server | undefined> {
   });
 }
 
+/** The runner removes it at the end of the run, if the test has not. */
 export function scratchFolder(name: string, parent = tmpdir()): string {
-  return fs.mkdtempSync(join(parent, `pileus-${name}-`));
+  const folder = fs.mkdtempSync(join(parent, `pileus-${name}-`));
+  const run = process.env[folderVariable];
+  if (run !== undefined) fs.appendFileSync(scratchListFile(run), `${fs.realpathSync(folder)}\n`);
+  return folder;
 }
+
+/** For the logs of a failed test, which outlast the run. */
+export const logsFolder = (): string => fs.mkdtempSync(join(tmpdir(), 'pileus-logs-'));
 
 /** Several workers, as on any machine with four or more cores. */
 export const testWorkers = Number(process.env.PILEUS_TEST_WORKERS ?? 3);

@@ -1,5 +1,6 @@
 /** Measures load balancer reaction times with real guests, and checks the dashboard. */
 // @covers cloud/balancer cloud/network/balancing
+// @alone
 // @needs root servers networks guest balancers bubblewrap chromium
 
 import * as fs from 'node:fs';

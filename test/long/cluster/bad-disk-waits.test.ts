@@ -1,5 +1,6 @@
 /** Client latency while one of four disks is slow, hangs and fails, with a cold index. */
 // @covers storage-node/health quorum
+// @alone
 // @needs root e2fsprogs libnbd-bin qemu-utils
 
 import { setTimeout as sleep } from 'node:timers/promises';

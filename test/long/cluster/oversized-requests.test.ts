@@ -3,6 +3,7 @@
  * project's latency.
  */
 // @covers cloud/metering cloud/orchestration/template
+// @alone
 // @needs servers
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,5 +1,6 @@
 /** `pileus bench scale --only reads`: disk reads per request, counted at the block layer. */
 // @covers bench/scale storage-node/index
+// @alone
 // @needs root e2fsprogs
 
 import * as fs from 'node:fs';

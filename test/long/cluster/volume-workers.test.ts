@@ -1,5 +1,6 @@
 /** Saturated volumes move to real worker threads and back, under connected clients. */
 // @covers block-gateway/threads
+// @alone
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';

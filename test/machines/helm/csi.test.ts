@@ -3,6 +3,7 @@
  * `micromamba` and Go, and builds Kubernetes' sidecars from their Go modules.
  */
 // @covers csi tools/helm/pileus-csi docs/recipes/kubernetes-volume.md
+// @alone
 // @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
 import * as fs from 'node:fs';
 import { join } from 'node:path';

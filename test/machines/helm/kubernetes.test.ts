@@ -1,5 +1,6 @@
 /** The Helm chart on a real Kubernetes. The tests run in order. It needs `micromamba`. */
 // @covers tools/helm/pileus tools/container
+// @alone
 // @needs root mmdebstrap umoci runc containerd containernetworking-plugins dnsmasq-base nftables jq gcc libc6-dev curl procps
 
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 /** Twelve members in four racks lose a disk, a machine and a rack. The tests run in order. */
 // @covers membership/members
+// @alone
 
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +9,7 @@ import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { watchMachine } from '../../../bench/processes.ts';
 import { memberPids } from '../../../bench/scale/local-members.ts';
-import { scratchFolder, TestCloud } from '../../support/cloud.ts';
+import { logsFolder, scratchFolder, TestCloud } from '../../support/cloud.ts';
 import { LoopbackMember } from '../../support/loopback-member.ts';
 import { findLost, say, secondsSince, takePauses } from '../failover/cluster-state.ts';
 import type { Probe } from '../failover/probe.ts';
@@ -56,7 +57,7 @@ beforeAll(async () => {
 
 afterEach(({ task }) => {
   if (task.result?.state !== 'fail') return;
-  const kept = scratchFolder('logs');
+  const kept = logsFolder();
   for (const [name, { folder }] of all)
     if (fs.existsSync(folder.path('log')))
       fs.cpSync(folder.path('log'), `${kept}/${name}`, { recursive: true });

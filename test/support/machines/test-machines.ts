@@ -18,7 +18,7 @@ import {
   regionBridge,
   removeRegions,
 } from '../../../cli/testbed/region-links.ts';
-import { launcher, runOk, scratchFolder } from '../cloud.ts';
+import { launcher, logsFolder, runOk, scratchFolder } from '../cloud.ts';
 import { TestMachine } from './test-machine.ts';
 
 export interface MachinesOptions {
@@ -127,7 +127,7 @@ export class TestMachines {
 
   /** Copies all logs to a folder that outlives the machines, and returns it. */
   keepLogs(): string {
-    const target = scratchFolder('logs');
+    const target = logsFolder();
     const exclude = (path: string) => path.endsWith('devices');
     for (const path of fs.globSync('*/data/**/*.log', { cwd: this.folder, exclude })) {
       fs.mkdirSync(dirname(join(target, path)), { recursive: true });
