@@ -1,4 +1,4 @@
-/** `kill -9` under object and volume load. The test in `test/cluster/` uses real clients. */
+/** `kill -9` under object and volume load. */
 // @covers storage-node/log storage-node/slices block-gateway/engine/log server/process server/start
 // @slow
 import * as fs from 'node:fs';
