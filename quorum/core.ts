@@ -197,51 +197,45 @@ export interface Counters {
   readonly codedFallbacks: Counter<never>;
   readonly repairs: Counter<'what' | 'outcome'>;
   readonly handoffs: Counter<'what'>;
-  readonly contended: Counter<'what'>;
-  readonly listings: Counter<'way'>;
   readonly codedReads: Counter<'way'>;
 }
 
 function createCounters(metrics: Metrics): Counters {
   const counter = <L extends string>(name: string, help: string, labels: readonly L[]) =>
     new Counter({
-      name: `pileus_cluster_${name}`,
+      name,
       help,
       labelNames: [...labels],
       registers: [metrics],
     });
   return {
-    deviceFailures: counter('device_failures_total', 'Device requests that failed or timed out', [
-      'device',
-    ]),
-    stragglers: counter('stragglers_total', 'Requests that stopped waiting for a slow device', [
-      'device',
-    ]),
+    deviceFailures: counter(
+      'pileus_cluster_device_failures_total',
+      'Device requests that failed or timed out',
+      ['device'],
+    ),
+    stragglers: counter(
+      'pileus_cluster_stragglers_total',
+      'Requests that stopped waiting for a slow device',
+      ['device'],
+    ),
     codedFallbacks: counter(
-      'coded_fallbacks_total',
+      'pileus_cluster_coded_fallbacks_total',
       'Blobs that were replicated because too few machines could take their fragments',
       [],
     ),
-    repairs: counter('repairs_total', 'Read repairs of corrupt or stale replicas', [
+    repairs: counter('pileus_cluster_repairs_total', 'Read repairs of corrupt or stale replicas', [
       'what',
       'outcome',
     ]),
-    handoffs: counter('handoffs_total', 'Writes sent to a handoff device instead of a primary', [
-      'what',
-    ]),
-    contended: counter(
-      'contended_total',
-      'Attempts retried after a conflict with a newer version',
+    handoffs: counter(
+      'pileus_cluster_handoffs_total',
+      'Writes sent to a handoff device instead of a primary',
       ['what'],
     ),
     codedReads: counter(
-      'coded_reads_total',
+      'pileus_cluster_coded_reads_total',
       'Segment reads of erasure-coded blobs, direct or reconstructed',
-      ['way'],
-    ),
-    listings: counter(
-      'scans_total',
-      'Listing pages, read from one replica or merged from several',
       ['way'],
     ),
   };

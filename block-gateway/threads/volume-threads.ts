@@ -1,5 +1,5 @@
 /** Samples the load of the threads and their volumes, and carries out the planned moves. */
-import { assert, Counter, Gauge, isFailure, type Metrics, type Timer } from '#common';
+import { assert, Gauge, isFailure, type Metrics, type Timer } from '#common';
 import type { Engine, EngineOptions } from '../engine/engine.ts';
 import type { CacheFigures } from '../engine/reading/block-cache.ts';
 import type { Volume } from '../engine/volume.ts';
@@ -47,7 +47,6 @@ export class VolumeThreads {
   private readonly tracked = new Set<Tracked>();
   private readonly disconnects = new Set<Promise<void>>();
   private readonly moves = new Set<Promise<void>>();
-  private readonly moved: Counter;
   private states: readonly ThreadState[] = [];
   private sampledMs = 0;
   private timer: Timer | undefined;
@@ -75,11 +74,6 @@ export class VolumeThreads {
         return workers.cacheFigure('misses');
       },
     };
-    this.moved = new Counter({
-      name: 'pileus_volume_moves_total',
-      help: 'Moves of open volumes between workers',
-      registers: [metrics],
-    });
     new Gauge({
       name: 'pileus_worker_volumes',
       help: 'Open volumes in each worker. Worker 0 is the main thread.',
@@ -100,7 +94,6 @@ export class VolumeThreads {
       onDisconnect: (done) => track(this.disconnects, done),
       disconnected: () => this.disconnected(),
       onMove: () => {
-        this.moved.inc();
         tracked.quietSamples = 0;
         tracked.restsUntilMs = this.engine.context.clock.monotonicMs() + restMs;
       },

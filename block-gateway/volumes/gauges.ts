@@ -40,7 +40,11 @@ export function exposeVolumes(
     'Space of an open volume on each replica',
     'storedBytes',
   );
-  spaceGauge('pileus_volume_snapshot_bytes', 'The part that only snapshots keep', 'pinnedBytes');
+  spaceGauge(
+    'pileus_volume_snapshot_bytes',
+    'Space of an open volume that only its snapshots keep',
+    'pinnedBytes',
+  );
 }
 
 /** Omits a volume that has just been closed or lost. */

@@ -10,7 +10,7 @@ const gauges: readonly (readonly [string, string, (budget: MemoryBudget) => numb
   ],
   [
     'pileus_memory_transfers_limit_bytes',
-    'Memory that they may reserve.',
+    'Memory that uploads and downloads may reserve.',
     ({ transfers }) => transfers.slotsMax,
   ],
   [

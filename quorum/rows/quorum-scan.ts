@@ -103,7 +103,6 @@ export class QuorumScan {
 
   private agreed(request: ScanRequest, leader: ReplicaAnswer<ScanPage>): QuorumPage {
     this.moving.delete(nameOf(request));
-    this.core.counters.listings.inc({ way: 'digest' });
     const { rows, more, aggregate, omitted } = leader.value;
     return { rows, more, isEmpty: aggregate.rows === 0, omitted: omitted?.rows };
   }
@@ -158,7 +157,6 @@ export class QuorumScan {
     const { majority } = round;
     // Invariant: the pages come from a quorum, so they include every acknowledged write.
     assert(majorityPages.length >= majority, 'a quorum has scanned');
-    this.core.counters.listings.inc({ way: 'merge' });
     this.remember(nameOf(request));
     let answers = majorityPages;
     let pages = comparablePages(answers);

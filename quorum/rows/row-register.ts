@@ -129,7 +129,6 @@ export class RowRegister {
   }
 
   retrying(attempt: number): Promise<void> {
-    this.core.counters.contended.inc({ what: 'update' });
     return this.core.backOff(attempt);
   }
 

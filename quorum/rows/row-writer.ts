@@ -97,7 +97,6 @@ export class RowWriter {
       const write = withReserve(uncopiedWriteOf(key, version, value), frees);
       const done = await this.attempt(attempt > 0 ? { ...write, hasLost: true } : write, progress);
       if (done !== undefined) return outcomeOf(write, done);
-      core.counters.contended.inc({ what: 'write' });
     }
     throw overtaken(key);
   }

@@ -179,7 +179,7 @@ export function meterRegions(parts: ReportParts, metrics: Metrics): void {
   });
   new Gauge({
     name: 'pileus_region_resource_lag_seconds',
-    help: `The lag of the ${meteredResourcesMax} buckets and volumes that are furthest behind.`,
+    help: 'The lag of the buckets and volumes that are furthest behind.',
     labelNames: ['region', 'kind', 'name'],
     registers: [metrics],
     collect() {

@@ -27,7 +27,7 @@ export function declareVerificationMetrics(parts: VerificationMetricsParts): voi
   );
   gauge(
     'pileus_verify_unavailable',
-    'Those that the last check could not judge; -1 before the first',
+    'Objects and volumes that the last check could not judge; -1 before the first',
     ({ unavailable }) => unavailable ?? -1,
   );
   gauge(

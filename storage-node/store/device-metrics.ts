@@ -13,8 +13,8 @@ const shown = {
   freeBytes: ['pileus_device_free_bytes', 'Space available for new data'],
   usedBytes: ['pileus_device_used_bytes', 'Bytes of log and blob files'],
   deadBytes: ['pileus_device_dead_bytes', 'Space that compaction can free'],
-  rows: ['pileus_device_rows', 'Rows that are not tombstones'],
-  blobs: ['pileus_device_blobs', 'Blobs'],
+  rows: ['pileus_device_rows', 'Rows on the device, without tombstones'],
+  blobs: ['pileus_device_blobs', 'Blobs on the device'],
   quarantined: [
     'pileus_device_quarantined',
     'Replicas that failed their checksum and await repair',

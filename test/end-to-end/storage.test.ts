@@ -12,6 +12,7 @@ import { withCode } from '#common/testing/failures';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../bench/nbd-client.ts';
+import { declaredMetrics } from '../coverage/declared-metrics.ts';
 import { TestCloud, testWorkers } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import { findUnknownMetrics } from '../support/monitoring-files.ts';
@@ -36,6 +37,9 @@ test('the cloud is healthy, with the requested number of workers', async () => {
   const metrics = await (await fetch(cloud.info.endpoints.metrics, { headers })).text();
   expect(metrics.match(/^pileus_worker_cpu_seconds_total/gm)).toHaveLength(testWorkers);
   expect(findUnknownMetrics(metrics)).toEqual([]);
+  // Those of the control plane's process come from prom-client.
+  const exported = metrics.match(/(?<=^# TYPE )pileus_(?!control_plane_(process|nodejs))\w+/gm);
+  expect(new Set(exported).difference(declaredMetrics())).toEqual(new Set());
   const devicesOf = (name: string) =>
     metrics.match(new RegExp(`(?<=^${name}{.*device=")\\w+`, 'gm'));
   expect(devicesOf('pileus_device_free_bytes')?.sort()).toEqual(

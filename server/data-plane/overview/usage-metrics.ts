@@ -5,9 +5,20 @@ import type { Census, Consumer } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 
 const figures = [
-  ['bytes', 'bytes', 'Stored bytes, with versions and unfinished uploads'],
-  ['objects', 'objects', 'Current objects'],
-  ['quota_bytes', 'quotaBytes', 'The quota of bytes, if there is one'],
+  [
+    'pileus_project_bytes',
+    'Bytes of each of the largest projects, with versions and uploads.',
+    'bytes',
+  ],
+  ['pileus_project_objects', 'Current objects of each of the largest projects.', 'objects'],
+  ['pileus_project_quota_bytes', "The project's quota of bytes, if it has one.", 'quotaBytes'],
+  [
+    'pileus_bucket_bytes',
+    'Bytes of each of the largest buckets, with versions and uploads.',
+    'bytes',
+  ],
+  ['pileus_bucket_objects', 'Current objects of each of the largest buckets.', 'objects'],
+  ['pileus_bucket_quota_bytes', "The bucket's quota of bytes, if it has one.", 'quotaBytes'],
 ] as const;
 
 const bucketsMax = 100;
@@ -24,21 +35,22 @@ export async function largestBuckets(census: Census, limit: number): Promise<Lar
 }
 
 export function meterUsage(census: Pick<Census, 'latest'>, metrics: Metrics): void {
-  for (const [name, field, help] of figures)
-    for (const isBucket of [false, true])
-      new Gauge({
-        name: `pileus_${isBucket ? 'bucket' : 'project'}_${name}`,
-        help: `${help}, for the largest ${isBucket ? 'buckets' : 'projects'}.`,
-        labelNames: isBucket ? ['project', 'bucket'] : ['project'],
-        registers: [metrics],
-        collect() {
-          this.reset();
-          const { containers = [], accounts = [] } = census.latest ?? {};
-          for (const one of isBucket ? containers.slice(0, bucketsMax) : accounts) {
-            const [project, value] = [projectOf(one), one[field]];
-            if (value === undefined) continue;
-            this.set(isBucket ? { project, bucket: one.container } : { project }, value);
-          }
-        },
-      });
+  for (const [name, help, field] of figures) {
+    const isBucket = name.startsWith('pileus_bucket');
+    new Gauge({
+      name,
+      help,
+      labelNames: isBucket ? ['project', 'bucket'] : ['project'],
+      registers: [metrics],
+      collect() {
+        this.reset();
+        const { containers = [], accounts = [] } = census.latest ?? {};
+        for (const one of isBucket ? containers.slice(0, bucketsMax) : accounts) {
+          const [project, value] = [projectOf(one), one[field]];
+          if (value === undefined) continue;
+          this.set(isBucket ? { project, bucket: one.container } : { project }, value);
+        }
+      },
+    });
+  }
 }
