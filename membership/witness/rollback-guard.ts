@@ -10,6 +10,10 @@
  *
  * The data folder is a witness of the machine's own devices, so one disk cannot go back unnoticed
  * on a single machine either.
+ *
+ * A rollback goes unnoticed if the machine stopped within a second of its snapshot, or within a
+ * minute for a device in the data folder of a single machine. The first of two members waits only
+ * 1.5 s for its witness, and a storage node 10 s, because both must be able to start alone.
  */
 import {
   backoffMs,

@@ -1,4 +1,4 @@
-/** Decision records have one shape, what is cited exists, and design pages stay short. */
+/** Decision records have one shape, what is cited exists, and the pages stay short. */
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -78,4 +78,9 @@ test('no DESIGN.md has more than 1,500 words, which take ten minutes to read', (
     .filter((path) => basename(path) === 'DESIGN.md')
     .filter((path) => read(path).trim().split(/\s+/).length > 1_500);
   expect(tooLong).toEqual([]);
+});
+
+test("the user's and the operator's pages together have at most 55,000 words", () => {
+  const pages = files.filter((path) => /^docs\/(user|operator)\/.*\.md$/.test(path));
+  expect(pages.map(read).join('\n').trim().split(/\s+/).length).toBeLessThanOrEqual(55_000);
 });

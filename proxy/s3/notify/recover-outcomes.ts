@@ -1,6 +1,10 @@
 /**
  * Finds out from the storage what an interrupted change did. Its client got no answer, or an error.
  * In doubt an event is sent, because receivers must tolerate duplicates anyway.
+ *
+ * The event of such a change can still be missing: if the key is written or deleted again before
+ * the recovery, if the machines' clocks disagree, if disks are completely full, read-only or
+ * failing, during an import, or if a disk is down and release 0.5 or earlier used the bucket.
  */
 import { isFailure } from '#common';
 import type { Container, ObjectInfo, ObjectService, VersionSummary } from '#objects';

@@ -1,4 +1,4 @@
-# docs/operator/csi.md describes these values.
+# docs/operator/csi.md is the guide to this chart.
 image:
   repository: localhost/pileus
   # The default is the chart's version.
@@ -11,7 +11,8 @@ openrc: ""
 # The CA of a cloud with TLS: --set-file ca=data/ca.pem
 ca: ""
 # In place of both: a Secret with the keys `openrc` and, optionally, `ca.pem`. Without a
-# connection to the cluster, as with Argo CD, also give `ca`.
+# connection to the cluster, as with Argo CD, also give `ca`. After changing the Secret, run
+# `helm upgrade` and restart the driver's pods.
 existingSecret: ""
 
 # By name. Set one to null to omit it.
@@ -22,9 +23,11 @@ storageClasses:
     mountOptions: []
     parameters: {}
 
+# k0s and MicroK8s use another folder.
 kubeletDir: /var/lib/kubelet
 
 controller:
+  # With 2, volumes can leave a failed node that ran the controller without waiting for a new one.
   replicas: 1
   resources: {}
   nodeSelector: {}
