@@ -1,6 +1,5 @@
 /** Structured logging with pino. Each module gets a child logger with its name. */
 import { type Logger as PinoLogger, pino } from 'pino';
-import type { MemoryBudget } from './memory/memory-budget.ts';
 import type { Idleness } from './work/idleness.ts';
 import type { JobPauses } from './work/job-pauses.ts';
 import { LogFile } from './work/log-file.ts';
@@ -14,7 +13,6 @@ export interface WorkObservers {
   readonly work?: WorkHealth | undefined;
   readonly idleness?: Idleness | undefined;
   readonly pauses?: JobPauses | undefined;
-  readonly memory?: MemoryBudget | undefined;
 }
 
 /** A child has the observers of its parent. */
@@ -60,8 +58,8 @@ export function createLogger(options: LogOptions): Logger {
             error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
         });
   const root = withMergedBindings(pino(settings, file ?? options.stream));
-  const { idleness, memory, pauses } = options;
-  const log: Logger = Object.assign(root, { work: options.work, idleness, memory, pauses });
+  const { idleness, pauses } = options;
+  const log: Logger = Object.assign(root, { work: options.work, idleness, pauses });
   return log;
 }
 

@@ -1,6 +1,6 @@
 /** The calls that each request for metadata makes to three replicas. */
 import { expect, onTestFinished, test } from 'vitest';
-import { seededRandom, silentLogger } from '#common';
+import { seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { settingsWith } from '#common/testing/settings';
 import { TestReplicas } from '../quorum/testing/world.ts';
 import { createObjectService } from './create-service.ts';
@@ -12,7 +12,13 @@ async function start() {
   const world = new TestReplicas();
   const service = createObjectService({
     ...world.cluster(),
-    ...{ clock: world.clock, random: seededRandom(2), log: silentLogger, soleCoordinator: true },
+    ...{
+      clock: world.clock,
+      random: seededRandom(2),
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      soleCoordinator: true,
+    },
     settings: settingsWith(objectSettings, { inlineBytesMax: 100, partBytesMin: 1 }),
   });
   onTestFinished(() => service.close());

@@ -62,7 +62,7 @@ import { createWorkIndex } from './work-index.ts';
 export interface ObjectServiceOptions
   extends Pick<
     ObjectContext,
-    'tables' | 'blobs' | 'clock' | 'random' | 'log' | 'settings' | 'startMd5'
+    'tables' | 'blobs' | 'clock' | 'random' | 'log' | 'memoryBudget' | 'settings' | 'startMd5'
   > {
   /** Without it, this process replicates nothing. */
   readonly replication?: OpenReplication;
@@ -158,7 +158,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     shardMaps,
     garbage,
     reads,
-    frames: new FrameReader(options.blobs, log.memory),
+    frames: new FrameReader(options.blobs, input.memoryBudget),
     coding: new CodingPolicies(
       settings.erasurePolicies,
       options.deviceCount ?? (() => 0),
@@ -171,7 +171,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     deletions: new DeletionGroups(),
     listings: new ListingQueue(clock),
     regions: new RegionHooks(options.random),
-    spareBodyMemory: spareBodyMemory(settings.spareBodyBytes, options.log.memory),
+    spareBodyMemory: spareBodyMemory(settings.spareBodyBytes, input.memoryBudget),
     encryption,
     processId,
     fences,

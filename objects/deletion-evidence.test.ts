@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import type { RowRef } from '#quorum';
 import { BlobShares } from './blobs/blob-shares.ts';
 import { createObjectService } from './create-service.ts';
@@ -27,7 +27,14 @@ async function start(system = {}) {
   const cluster = createMemoryCluster(seededRandom(1), clock);
   const map: { lossEpoch?: number } = {};
   const service = createObjectService({
-    ...{ ...cluster, clock, settings, log: silentLogger, random: seededRandom(2) },
+    ...{
+      ...cluster,
+      clock,
+      settings,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      random: seededRandom(2),
+    },
     ...{ soleCoordinator: true, lossEpoch: () => map.lossEpoch },
   });
   onTestFinished(() => service.close());

@@ -8,6 +8,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { until } from '#common/testing/until';
@@ -38,6 +39,7 @@ beforeEach(async () => {
     clock: systemClock,
     random: seededRandom(2),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     settings,
   });
   ({ container } = await service.containers.create({ account: 'AUTH_f', name: 'f' }));
@@ -104,6 +106,7 @@ describe('a put', () => {
           clock: systemClock,
           random: seededRandom(3),
           log: silentLogger,
+          memoryBudget: unlimitedMemory,
           settings: { ...settings, containerCacheMs },
         });
       const writing = make();

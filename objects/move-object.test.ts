@@ -1,5 +1,12 @@
 import { afterEach, expect, it } from 'vitest';
-import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { settingsWith } from '#common/testing/settings';
 import { until } from '#common/testing/until';
 import { clusterSettings, codeOfId, createCluster } from '#quorum';
@@ -55,7 +62,12 @@ afterEach(async () => {
 
 async function start(versioning?: 'enabled') {
   const devices = [0, 1, 2].map(() => createMemoryDevice());
-  const shared = { clock: systemClock, random: seededRandom(4), log: silentLogger };
+  const shared = {
+    clock: systemClock,
+    random: seededRandom(4),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),

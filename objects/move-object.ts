@@ -3,7 +3,7 @@
  * are, encrypted, compressed or neither. The row then switches to the copy if it still refers to
  * the original. A failure changes nothing.
  */
-import { jobStep, sumOf } from '#common';
+import { sumOf } from '#common';
 import { type BlobLayout, disksForLength, hasLayout, layoutFor } from './blobs/blob-layout.ts';
 import { uploadDeadline } from './blobs/body-writer.ts';
 import { codeForLength } from './blobs/coding-policies.ts';
@@ -107,7 +107,7 @@ export async function rewriteBlobs<T>(
   try {
     for (const blob of blobs) {
       const step = { job: 'conversion', bytes: Math.min(2 * blob.length, rewriteBytesMax) };
-      const ref = await jobStep(context.log, step, () => rewriteOne(context, blob, layout));
+      const ref = await context.memoryBudget.step(step, () => rewriteOne(context, blob, layout));
       written.push({ ...ref, soleIn: context.lossEpoch() });
     }
     checkDeadline();

@@ -1,6 +1,13 @@
 /** The object service over the real cluster client and memory devices. */
 
-import { createMetrics, defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
 import { createMemoryDevice } from '#storage-node';
 import { createObjectService } from './create-service.ts';
@@ -20,7 +27,12 @@ const settings = {
 objectServiceContract('over a cluster of memory devices', async () => {
   const devices = [0, 1, 2].map(() => createMemoryDevice());
   const clock = new VirtualClock();
-  const shared = { clock, random: seededRandom(4), log: silentLogger };
+  const shared = {
+    clock,
+    random: seededRandom(4),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),

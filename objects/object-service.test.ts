@@ -1,4 +1,4 @@
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService } from './create-service.ts';
 import { objectServiceContract } from './object-service.contract.ts';
 import { objectSettings } from './settings.ts';
@@ -23,6 +23,7 @@ objectServiceContract('over memory', async () => {
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     settings: contractSettings,
     soleCoordinator: true,
   });

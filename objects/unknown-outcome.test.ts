@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { Failure, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { settingsWith } from '#common/testing/settings';
 import type { Tables } from '#quorum';
 import type { Container } from './containers/container-service.ts';
@@ -54,6 +54,7 @@ function start(seed: number): ObjectService {
     blobs: cluster.blobs,
     clock,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     random: seededRandom(seed),
     deviceCount: () => 3,
     settings: settingsWith(objectSettings, {

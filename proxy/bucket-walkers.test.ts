@@ -7,6 +7,7 @@ import {
   defaultsOf,
   Failure,
   seededRandom,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import {
@@ -211,7 +212,15 @@ function createScene(walk: Walk) {
   });
   /** Its listings have pages of two entries. */
   const startProcess = () => {
-    const parts = { tables, blobs: cluster.blobs, clock, random, log, deviceCount: () => 3 };
+    const parts = {
+      tables,
+      blobs: cluster.blobs,
+      clock,
+      random,
+      log,
+      memoryBudget: unlimitedMemory,
+      deviceCount: () => 3,
+    };
     const settings = defaultsOf(objectSettings);
     const service = createObjectService({ ...parts, settings, soleCoordinator: true });
     onTestFinished(() => run(service.close()));

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { MemoryBudget, silentLogger, VirtualClock } from '#common';
+import { MemoryBudget, VirtualClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { redKey, type S3TestServer, startS3TestServer } from './s3/testing/s3-test-server.ts';
@@ -20,7 +20,7 @@ beforeEach(async () => {
   [clock, sockets] = [new VirtualClock(), []];
   // 6 MiB for transfers, 8 waiters, and 170 connections.
   memory = new MemoryBudget({ clock, bytes: 16 * mib });
-  world = await startS3TestServer({ log: Object.assign(silentLogger.child({}), { memory }) });
+  world = await startS3TestServer({ memoryBudget: memory });
   await send(world, { method: 'PUT', path: '/blue' });
   await send(world, { method: 'PUT', path: '/red', key: redKey });
 });

@@ -13,6 +13,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import { createCa, issueCertificate } from '#wire';
 import type { Exchange } from './exchange.ts';
@@ -62,7 +63,13 @@ async function connect(way: (typeof ways)[number], bodyIdleMs = 60_000) {
   const settings = { ...defaultsOf(proxySettings), bodyIdleMs, closeMs: 0 };
   const address = { host: '127.0.0.1', port: 0 };
   const isTls = way === 'the fast path over TLS';
-  const options = { ...parts, settings, handler, isNodeOnly: way === "Node's parser" };
+  const options = {
+    ...parts,
+    memoryBudget: unlimitedMemory,
+    settings,
+    handler,
+    isNodeOnly: way === "Node's parser",
+  };
   const server = await listenHttp(isTls ? { ...options, tls: serverTls } : options, address);
   const to = { ...address, port: server.port, ca: authority.certificate };
   const socket = (isTls ? tls.connect(to) : net.connect(to)).setNoDelay();

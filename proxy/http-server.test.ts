@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import type { Handler } from './exchange.ts';
@@ -16,7 +16,17 @@ const address = { host: '127.0.0.1', port: 0 };
 function listen(handler: Handler, changes: { closeMs?: number; sendIdleMs?: number } = {}) {
   const settings = { ...defaultsOf(proxySettings), ...changes };
   const random = seededRandom(1);
-  return listenHttp({ clock: systemClock, random, log: silentLogger, settings, handler }, address);
+  return listenHttp(
+    {
+      clock: systemClock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      settings,
+      handler,
+    },
+    address,
+  );
 }
 
 test('closing lets requests in flight finish', async () => {
@@ -71,7 +81,13 @@ test('closing aborts requests that do not finish in time', async () => {
 test('an address in use is reported', async () => {
   const server = await listen(async () => ({ status: 200, headers: {} }));
   const settings = defaultsOf(proxySettings);
-  const shared = { clock: systemClock, random: seededRandom(1), log: silentLogger, settings };
+  const shared = {
+    clock: systemClock,
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   const handler: Handler = async () => ({ status: 200, headers: {} });
   await expect(
     listenHttp({ ...shared, handler }, { host: '127.0.0.1', port: server.port }),

@@ -39,7 +39,6 @@ import type { ProxySettings } from './settings.ts';
 import { Silence } from './silence.ts';
 
 export interface RequestLog {
-  readonly memory?: MemoryBudget | undefined;
   info(fields: Readonly<Record<string, unknown>>, text: string): void;
 }
 
@@ -47,6 +46,7 @@ export interface HttpServerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: RequestLog;
+  readonly memoryBudget: MemoryBudget;
   readonly idleness?: Idleness | undefined;
   readonly settings: ProxySettings;
   readonly handler: Handler;
@@ -109,7 +109,7 @@ export async function listenHttp(
     });
     if (options.isNodeOnly !== true) takePlain(server, options, { answer, plain });
     prepareConnections(server, options.proxies);
-    if (options.log.memory !== undefined) countConnections(server, options.log.memory);
+    countConnections(server, options.memoryBudget);
     return server;
   };
   const app = fastify({
@@ -291,10 +291,10 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       if (handled === undefined) silence.check(clock.monotonicMs());
     };
     balance?.begin(channel.socket);
-    const memory = log.memory && new RequestMemory(log.memory, exchange, channel.socket);
+    const memory = new RequestMemory(options.memoryBudget, exchange, channel.socket);
     try {
-      handled = await (memory?.run(() => handler(exchange)) ?? handler(exchange));
-      if (!body.isDone) memory?.drain(handled.status >= 400);
+      handled = await memory.run(() => handler(exchange));
+      if (!body.isDone) memory.drain(handled.status >= 400);
       responseMs = clock.monotonicMs() - exchange.startedMs;
       // Below a prefix, objects share their origin with the cloud's own APIs.
       const reply = prefix === undefined ? handled : sandboxed(handled);
@@ -303,10 +303,9 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       if (!isAborted && method !== 'HEAD') body.sentBytes = wholeBytesOf(reply);
       // Only a stream asks for memory while it is sent, and entering its context is not free.
       const isStream = typeof reply.body === 'object' && !Buffer.isBuffer(reply.body);
-      const sending =
-        isStream && memory !== undefined
-          ? memory.run(() => channel.send(reply, isLast))
-          : channel.send(reply, isLast);
+      const sending = isStream
+        ? memory.run(() => channel.send(reply, isLast))
+        : channel.send(reply, isLast);
       if (sending !== undefined) await sending;
     } catch (error) {
       const fields = { transaction: exchange.transactionId, reason: messageOf(error) };
@@ -315,8 +314,8 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       channel.cut();
     } finally {
       const work = exchange.trace?.work;
-      if (work === undefined) memory?.end();
-      else void work.then(() => memory?.end());
+      if (work === undefined) memory.end();
+      else void work.then(() => memory.end());
       balance?.end(channel.socket);
       body.close();
     }

@@ -14,6 +14,7 @@ import {
   systemClock,
   systemRandom,
   TrustedProxies,
+  unlimitedMemory,
 } from '#common';
 import { createCa, issueCertificate } from '#wire';
 import type { Handler } from './exchange.ts';
@@ -67,7 +68,14 @@ describe.each([
     if (kind === 'object') {
       const settings = defaultsOf(proxySettings);
       const server = await listenHttp(
-        { ...parts, ...options, settings, handler, log: silentLogger },
+        {
+          ...parts,
+          ...options,
+          settings,
+          handler,
+          log: silentLogger,
+          memoryBudget: unlimitedMemory,
+        },
         { host, port: 0 },
       );
       onTestFinished(() => server.close());

@@ -1,6 +1,13 @@
 import * as tls from 'node:tls';
 import { expect, test } from 'vitest';
-import { defaultsOf, ServerTls, seededRandom, silentLogger, systemClock } from '#common';
+import {
+  defaultsOf,
+  ServerTls,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { createCa, issueCertificate } from '#wire';
 import { listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
@@ -19,6 +26,7 @@ test('non-ASCII targets are accepted over TLS, and the connection stays usable',
     {
       ...parts,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       settings: defaultsOf(proxySettings),
       tls: new ServerTls({ key: issued.key, cert: issued.certificate }),
       handler: async ({ method, url, body, secure }) => {

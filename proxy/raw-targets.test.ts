@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { type ListeningServer, listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
 import { exchangeRaw, responses, type Step, statusOf } from './testing/raw-http.ts';
@@ -14,6 +14,7 @@ function listen(headersTimeoutMs = 60_000): Promise<ListeningServer> {
       clock: systemClock,
       random: seededRandom(1),
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       settings: { ...defaultsOf(proxySettings), headerBytesMax: 4096, headersTimeoutMs },
       isNodeOnly: true,
       handler: async ({ method, url, body, peer }) => {

@@ -3,7 +3,14 @@
  */
 import * as net from 'node:net';
 import { expect, test } from 'vitest';
-import { defaultsOf, LentBuffers, seededRandom, silentLogger, systemClock } from '#common';
+import {
+  defaultsOf,
+  LentBuffers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import type { Handler } from './exchange.ts';
 import { listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
@@ -33,7 +40,13 @@ function letterOf(url: string, piece: number): number {
 
 async function serve(buffers: LentBuffers, seen: Set<ArrayBufferLike>) {
   const settings = defaultsOf(proxySettings);
-  const shared = { clock: systemClock, random: seededRandom(1), log: silentLogger, settings };
+  const shared = {
+    clock: systemClock,
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   return listenHttp({ ...shared, handler: lending(buffers, seen) }, { host: '127.0.0.1', port: 0 });
 }
 

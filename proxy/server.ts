@@ -250,10 +250,11 @@ async function openListener(options: ObjectListenerOptions, dialect: Dialect): P
   const observed = notifyingStored(options, pipeline);
   const handler = traffic === undefined ? observed : counted(traffic, observed);
   const balance = workers?.balance;
+  const { memoryBudget } = options.objects.internals.context;
   const idleness = options.log.idleness;
   const ended = noteEnded(name, options);
   const server = await listenHttp(
-    { ...options, balance, handler, refuse, idleness, ended },
+    { ...options, memoryBudget, balance, handler, refuse, idleness, ended },
     address,
   );
   sites.start(server.port, isMainThread(options));

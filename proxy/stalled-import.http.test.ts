@@ -1,6 +1,6 @@
 /** Listings that wait for an import's source leave the workspace to the other listings. */
 import { expect, onTestFinished, test } from 'vitest';
-import { MemoryBudget, silentLogger, VirtualClock } from '#common';
+import { MemoryBudget, VirtualClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { importField, importingField } from '#objects';
@@ -25,7 +25,7 @@ test("a stalled source holds up no listing of the project's other buckets", asyn
   const memory = new MemoryBudget({ clock: new VirtualClock(), bytes: 141 * 2 ** 20 });
   const source = new StalledSource('off');
   const world = await startS3TestServer({
-    log: Object.assign(silentLogger.child({}), { memory }),
+    memoryBudget: memory,
     importHost: {
       open: () => source,
       defaultEncryption: () => undefined,

@@ -1,7 +1,7 @@
 /** Expiry, lifecycle and object lock on a machine whose clock is days ahead or behind. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
 import { containerLockField, createObjectService, type Fields, objectSettings } from '#objects';
 import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
@@ -23,7 +23,12 @@ const entry = { account: 'a', name: 'c' };
 
 async function open(system: Fields = {}) {
   const [clock, random] = [new JumpingClock(), seededRandom(1)];
-  const base = { clock, random, log: silentLogger };
+  const base = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = defaultsOf(objectSettings);
   const cluster = createMemoryCluster(random, clock);
   const objects = createObjectService({ ...cluster, ...base, settings, soleCoordinator: true });

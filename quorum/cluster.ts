@@ -1,6 +1,6 @@
 /** Assembles the cluster client: tables and blobs over the devices of a ring. */
 
-import type { Clock, Logger, Metrics, Random, ThreadCalls } from '#common';
+import type { Clock, Logger, MemoryBudget, Metrics, Random, ThreadCalls } from '#common';
 import type { SlowCalls } from '#common/work/slow-calls';
 import type { DeviceService, Row, RowOwnerService, Version } from '#wire';
 import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
@@ -49,6 +49,7 @@ export interface ClusterParts {
   readonly random: Random;
   readonly settings: ClusterSettings;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   readonly metrics: Metrics;
 }
 
@@ -103,6 +104,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     random: parts.random,
     settings: parts.settings,
     log: parts.log.child({ room: 'cluster' }),
+    memoryBudget: parts.memoryBudget,
     metrics: parts.metrics,
   });
   core.former.follow(parts.ring);

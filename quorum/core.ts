@@ -6,6 +6,7 @@ import {
   Counter,
   Failure,
   type Logger,
+  type MemoryBudget,
   type Metrics,
   type Random,
 } from '#common';
@@ -36,6 +37,7 @@ export interface CoreParts {
   readonly random: Random;
   readonly settings: ClusterSettings;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   readonly metrics: Metrics;
   readonly blobSlice: () => number;
   readonly pingWorkers?: PingWorkers | undefined;
@@ -57,6 +59,7 @@ export class Core {
   readonly random: Random;
   readonly settings: ClusterSettings;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   readonly blobSlice: () => number;
   readonly counters: Counters;
   readonly streamLag: StreamLag;
@@ -85,6 +88,7 @@ export class Core {
       totalBytes: 0,
     };
     this.log = parts.log;
+    this.memoryBudget = parts.memoryBudget;
     this.blobSlice = parts.blobSlice;
     this.pingWorkers = parts.pingWorkers;
     this.slowCalls = parts.slowCalls;

@@ -7,6 +7,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import type { DeviceService } from '#wire';
@@ -34,6 +35,7 @@ function clusterWith(slow: DeviceService) {
     random: seededRandom(1),
     settings: defaultsOf(clusterSettings),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
   });
 }

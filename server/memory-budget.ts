@@ -26,13 +26,14 @@ export function createMemoryBudget(
     clock,
     memoryBytes,
     limitGarbage,
+    pauses,
   }: Omit<MemoryBudgetOptions, 'bytes'> & { readonly memoryBytes: number },
   { self, count } = { self: 0, count: 1 },
 ): MemoryBudget {
   const mainShare = Math.max(mainShareMin, 1 / count);
   const share = self === 0 ? mainShare : (1 - mainShare) / (count - 1);
   const bytes = Math.max(budgetBytesMin, (memoryBytes - baseBytes) * inFlightShare * share);
-  return new MemoryBudget({ clock, bytes, limitGarbage });
+  return new MemoryBudget({ clock, bytes, limitGarbage, pauses });
 }
 
 /** A settings document that lies below the operator's. */

@@ -17,6 +17,7 @@ import {
   systemClock,
   systemDisk,
   systemRandom,
+  unlimitedMemory,
 } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { absentDevice, clusterSettings, createCluster, KeyHasher } from '#quorum';
@@ -29,7 +30,12 @@ import { encodeObjectRow } from '../objects/rows/object-row.ts';
 
 const objects = Number(process.argv[2] ?? 100_000);
 const folder = process.argv[3] && join(process.argv[3], `verify-bench-${process.pid}`);
-const shared = { clock: systemClock, log: silentLogger, random: systemRandom };
+const shared = {
+  clock: systemClock,
+  log: silentLogger,
+  memoryBudget: unlimitedMemory,
+  random: systemRandom,
+};
 const salt = Buffer.alloc(16, 1);
 const hasher = new KeyHasher(salt);
 const version = { timeUs: 1, coordinator: 1 };
@@ -146,6 +152,7 @@ const service = createObjectService({
   clock: systemClock,
   random: systemRandom,
   log: silentLogger,
+  memoryBudget: unlimitedMemory,
   settings: defaultsOf(objectSettings),
 });
 const verifier = await Verifier.open({

@@ -7,6 +7,7 @@ import {
   systemClock,
   systemDisk,
   systemRandom,
+  unlimitedMemory,
 } from '#common';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
 import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
@@ -26,6 +27,7 @@ export async function openStore(folder: string) {
     clock: systemClock,
     random: systemRandom,
     log: createLogger({ level: 'error' }),
+    memoryBudget: unlimitedMemory,
   };
   const devices = new Map<number, DeviceStore>();
   for (let number = 0; number < 4; number++) {

@@ -1,6 +1,13 @@
 /** Opens volumes, which share the gateway's buffers and read cache. */
 
-import { type Clock, type Disk, Gate, type KeptMemory, type Logger } from '#common';
+import {
+  type Clock,
+  type Disk,
+  Gate,
+  type KeptMemory,
+  type Logger,
+  type MemoryBudget,
+} from '#common';
 import { type Blobs, ReferenceClock, type Tables } from '#quorum';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { checkGatewaySettings } from '../settings.ts';
@@ -35,6 +42,7 @@ export interface EngineOptions {
   readonly clock: Clock;
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   /** Needed for encrypted volumes only. */
   readonly keys?: KeyStore;
   /** The host's memory. Segment buffers take at most an eighth of it. */
@@ -97,7 +105,7 @@ export function engineWith(
   options: Omit<EngineOptions, 'disk' | 'folder'>,
   { oldLogs, openMarkers }: GatewayFiles,
 ): Engine {
-  const { settings, blobs, log } = options;
+  const { settings, blobs, log, memoryBudget } = options;
   const cache = new BlockCache(settings.cacheBytes);
   const sharedSegments = new SharedSegments({
     memory: options.memory,
@@ -114,6 +122,7 @@ export function engineWith(
     clock: options.clock,
     settings,
     log,
+    memoryBudget,
     gateway: options.gateway,
     buffers: new BufferPool({
       memory: sharedSegments,

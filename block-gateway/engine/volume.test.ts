@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, VirtualClock } from '#common';
+import { seededRandom, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { EngineFixture, smallSettings, volumeId } from '../testing/engine-fixture.ts';
 import { createEngine } from './engine.ts';
@@ -128,6 +128,7 @@ describe('a volume', () => {
       clock,
       settings,
       log,
+      memoryBudget: unlimitedMemory,
       gateway: 'gateway-2',
     });
     const second = await other.open(volumeId);

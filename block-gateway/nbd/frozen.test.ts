@@ -11,6 +11,7 @@ import {
   silentLogger,
   systemClock,
   systemRandom,
+  unlimitedMemory,
 } from '#common';
 import { until } from '#common/testing/until';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
@@ -47,7 +48,12 @@ describe('a frozen gateway', () => {
   });
 
   it('cannot change the volume after it resumes', async () => {
-    const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
+    const shared = {
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    };
     const devices = new Map([0, 1, 2, 3].map((number) => [number, createMemoryDevice()] as const));
     const path = join(folder, 'node.sock');
     const node = await serveDevices({

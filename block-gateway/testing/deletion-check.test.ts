@@ -1,5 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createVolumes } from '../volumes/volumes.ts';
 import { compressSync, smallSettings } from './engine-fixture.ts';
 import { MemoryStore } from './memory-store.ts';
@@ -17,6 +24,7 @@ const gatewayOver = async ({ tables, blobs }: MemoryStore) => {
     random,
     settings: smallSettings,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
     compress: compressSync,

@@ -8,6 +8,7 @@ import {
   MemoryKept,
   type Random,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { createEngine, type Engine } from '../engine/engine.ts';
@@ -137,6 +138,7 @@ export class EngineFixture {
       clock,
       settings,
       log,
+      memoryBudget: unlimitedMemory,
       gateway,
       compress,
     });

@@ -19,6 +19,7 @@ import {
   systemDisk,
   systemNet,
   systemRandom,
+  unlimitedMemory,
 } from '#common';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
 import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
@@ -36,6 +37,7 @@ const shared = {
   clock: systemClock,
   random: systemRandom,
   log: createLogger({ level: 'error' }),
+  memoryBudget: unlimitedMemory,
 };
 const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };
 

@@ -6,6 +6,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { noKeyStore } from '../engine/ciphers.ts';
@@ -73,6 +74,7 @@ export class Gateways {
       folder: '/log',
       settings: this.settings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       clock: this.clock,
       random: seededRandom(this.started),
       metrics: createMetrics(),

@@ -3,7 +3,15 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Clock, defaultsOf, MemoryDisk, silentLogger, systemClock, systemNet } from '#common';
+import {
+  type Clock,
+  defaultsOf,
+  MemoryDisk,
+  silentLogger,
+  systemClock,
+  systemNet,
+  unlimitedMemory,
+} from '#common';
 import { runTool } from '#common/system/tools';
 import { createEngine, type Engine } from '../engine/engine.ts';
 import { missingVolume } from '../engine/head/head-row.ts';
@@ -48,7 +56,7 @@ export async function startNbdFixture(
   const store = new MemoryStore();
   const { tables, blobs } = store;
   const disk = new MemoryDisk();
-  const shared = { clock, log: silentLogger, settings };
+  const shared = { clock, log: silentLogger, memoryBudget: unlimitedMemory, settings };
   const engine = await createEngine({
     ...shared,
     tables,

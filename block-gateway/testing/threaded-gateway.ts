@@ -9,6 +9,7 @@ import {
   systemClock,
   systemNet,
   systemRandom,
+  unlimitedMemory,
 } from '#common';
 import { MemoryDisk } from '#common/memory-disk';
 import { MemoryKept } from '#common/memory-kept';
@@ -50,6 +51,7 @@ export function gatewayOn({ store, disk, memory }: Remains): VolumesOptions {
     clock: systemClock,
     random: systemRandom,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
   };
 }
@@ -64,7 +66,7 @@ export async function startThreadedGateway(changed: Partial<VolumesOptions> = {}
   if (main === undefined) throw new Error('there is a main thread');
   const utilizations = [0, 0, 0];
   const held = new Set<number>();
-  const { tables, blobs, disk, clock, settings, log } = options;
+  const { tables, blobs, disk, clock, settings, log, memoryBudget } = options;
   for (const threads of others)
     offerVolumeWorker({
       tables,
@@ -73,6 +75,7 @@ export async function startThreadedGateway(changed: Partial<VolumesOptions> = {}
       clock,
       settings,
       log,
+      memoryBudget,
       threads,
       joinMemory: () => remains.memory,
       utilization: () => utilizations[threads.self] ?? 0,

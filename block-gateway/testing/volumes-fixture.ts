@@ -10,6 +10,7 @@ import {
   systemDisk,
   systemNet,
   systemRandom,
+  unlimitedMemory,
 } from '#common';
 import { tryTool } from '#common/system/tools';
 import { createCa, issueCertificate } from '#wire';
@@ -46,7 +47,13 @@ export async function startVolumesFixture(
   const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };
   const folder = await mkdtemp(join(tmpdir(), 'pileus-nbd-'));
   const store = new MemoryStore();
-  const shared = { clock, log: silentLogger, settings, random: systemRandom };
+  const shared = {
+    clock,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings,
+    random: systemRandom,
+  };
   const volumes = await createVolumes({
     ...shared,
     tables: store.tables,

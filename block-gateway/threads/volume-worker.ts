@@ -21,7 +21,7 @@ import { reopen } from './hand-over.ts';
 import { WorkerVolume } from './worker-volume.ts';
 
 export interface VolumeWorkerParts
-  extends Pick<EngineOptions, 'tables' | 'blobs' | 'clock' | 'settings' | 'log'> {
+  extends Pick<EngineOptions, 'tables' | 'blobs' | 'clock' | 'settings' | 'log' | 'memoryBudget'> {
   readonly threads: ThreadCalls;
   readonly disk: Disk;
   joinMemory(path: string): KeptMemory;

@@ -1,7 +1,14 @@
 /** Boot prefetch: the reads of one guest's boot are cached for the next guest of the image. */
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -28,6 +35,7 @@ describe('the boot set', () => {
       disk: new MemoryDisk(),
       folder: '/log',
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       settings: {
         ...smallSettings,

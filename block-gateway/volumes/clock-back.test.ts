@@ -1,6 +1,13 @@
 /** The clock is set back while a volume with retention is being written. */
 import { expect, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { createVolumes } from './volumes.ts';
@@ -25,6 +32,7 @@ test('a time that the clock passed twice resolves to its second occurrence', asy
     clock,
     gateway: 'one',
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',

@@ -12,6 +12,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import type { Tables } from '#quorum';
@@ -187,6 +188,7 @@ class Race {
       gateway: `g${number}`,
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       compress: compressSync,
     });

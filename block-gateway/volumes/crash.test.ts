@@ -5,7 +5,7 @@
 // @slow
 
 import { describe, expect, it } from 'vitest';
-import { createMetrics, type Random, seededRandom, silentLogger } from '#common';
+import { createMetrics, type Random, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { compressSync, EngineFixture, smallSettings } from '../testing/engine-fixture.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
@@ -44,6 +44,7 @@ function gatewayOf(world: EngineFixture, life: number): Promise<VolumesOfGateway
     random: seededRandom(1000 + life),
     settings: { ...smallSettings, instantMs: 1 },
     log: log ?? silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
     compress: compressSync,

@@ -1,5 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { NbdClient } from '../nbd/exports.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
@@ -14,6 +21,7 @@ test("a project's exports end with its access, and its guests keep their disks",
     clock: new VirtualClock(),
     gateway: 'one',
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',

@@ -6,6 +6,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import type { NbdAttachment, NbdClient } from '../nbd/exports.ts';
@@ -37,6 +38,7 @@ describe('a queued request of a disconnected client', () => {
       random: seededRandom(1),
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
       compress: compressSync,
@@ -116,6 +118,7 @@ describe('a hypervisor that reconnects', () => {
       random: seededRandom(2),
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
       secret: Buffer.alloc(32, 5),

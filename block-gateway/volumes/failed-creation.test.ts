@@ -8,6 +8,7 @@ import {
   messageOf,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -32,6 +33,7 @@ const gateway = (store: MemoryStore, clock: VirtualClock, name = 'g', tables = s
     random: seededRandom(name.length),
     settings: smallSettings,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: name,
     compress: compressSync,

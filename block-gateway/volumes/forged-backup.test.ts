@@ -2,7 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { dataEntry, EntryList, timeEntry, zeroEntry } from '../engine/map/entries.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
@@ -42,6 +49,7 @@ describe('a forged backup', () => {
       random: seededRandom(1),
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
     });

@@ -7,6 +7,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { type Blobs, clusterSettings, createCluster, fixedPlacement } from '#quorum';
@@ -19,7 +20,13 @@ const blocks = 40;
 
 async function start() {
   const clock = new VirtualClock();
-  const shared = { clock, log: silentLogger, random: seededRandom(4), metrics: createMetrics() };
+  const shared = {
+    clock,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    random: seededRandom(4),
+    metrics: createMetrics(),
+  };
   const devices = new Map([0, 1, 2, 3].map((number) => [number, createMemoryDevice()] as const));
   const cluster = createCluster({
     ...shared,

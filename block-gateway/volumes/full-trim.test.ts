@@ -8,6 +8,7 @@ import {
   MemoryKept,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import type { Blobs } from '#quorum';
@@ -107,6 +108,7 @@ class Cloud {
       settings,
       keys: testKeys,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       compress: compressSync,
       folder: '/log',

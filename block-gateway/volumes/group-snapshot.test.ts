@@ -11,6 +11,7 @@ import {
   silentLogger,
   systemClock,
   systemDisk,
+  unlimitedMemory,
 } from '#common';
 import { until } from '#common/testing/until';
 import { changePin, decodePin } from '../engine/points/pin-rows.ts';
@@ -37,6 +38,7 @@ beforeEach(async () => {
     random: seededRandom(3),
     settings: smallSettings,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
   });

@@ -7,6 +7,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -33,6 +34,7 @@ async function writtenTwice() {
     random: seededRandom(1),
     settings: { ...smallSettings, instantMs: 1, reclaimDeadShare: 0 },
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
     compress: compressSync,

@@ -1,7 +1,14 @@
 /** The gateway's own work, such as releasing a snapshot, does not count as use of a volume. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { sectorBytes } from '../engine/units.ts';
 import type { Volume } from '../engine/volume.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
@@ -16,6 +23,7 @@ test('a revert succeeds while the gateway releases a snapshot, but not while a c
     blobs,
     gateway: 'one',
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',

@@ -9,6 +9,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import type { RowRef, Tables } from '#quorum';
@@ -55,6 +56,7 @@ class Scene {
       folder: '/log',
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       random: seededRandom(this.gateways),
       metrics: createMetrics(),
       compress: compressSync,

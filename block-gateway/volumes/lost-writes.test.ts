@@ -5,6 +5,7 @@ import {
   MemoryKept,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { changeHead } from '../engine/head/head-row.ts';
@@ -29,6 +30,7 @@ test.each([true, false])('a start names the open volumes if memory was lost (%s)
       gateway: 'gateway-1',
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       random: seededRandom(1),
       metrics: createMetrics(),
     });
@@ -53,7 +55,12 @@ test.each([
     const start = (disk: MemoryDisk) =>
       createVolumes({
         ...{ tables, blobs, disk, clock, folder: '/log', gateway: 'gateway-1' },
-        ...{ settings: smallSettings, log: silentLogger, random: seededRandom(1) },
+        ...{
+          settings: smallSettings,
+          log: silentLogger,
+          memoryBudget: unlimitedMemory,
+          random: seededRandom(1),
+        },
         metrics: createMetrics(),
       });
     const disk = new MemoryDisk();

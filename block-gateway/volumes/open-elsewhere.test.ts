@@ -6,6 +6,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { changeHead } from '../engine/head/head-row.ts';
@@ -37,6 +38,7 @@ describe('a volume that another gateway has open', () => {
         clock,
         gateway,
         log: silentLogger,
+        memoryBudget: unlimitedMemory,
         compress: compressSync,
         disk: own,
         folder: '/log',

@@ -1,6 +1,13 @@
 /** A client with several connections writes on one and flushes on another. */
 import { expect, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { NbdClient } from '../nbd/exports.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
@@ -21,6 +28,7 @@ test('a FLUSH on one connection makes writes on others survive the loss of power
       clock,
       gateway: 'one',
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       compress: compressSync,
       disk,
       folder: '/log',

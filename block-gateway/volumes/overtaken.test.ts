@@ -7,6 +7,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { casesOf } from '#common/testing/cases';
@@ -37,6 +38,7 @@ class Scene {
       folder: '/log',
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       clock: this.clock,
       random: seededRandom(this.gateways),
       metrics: createMetrics(),

@@ -10,6 +10,7 @@ import {
   seededRandom,
   silentLogger,
   systemDisk,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { seedsOf } from '#common/testing/cases';
@@ -45,6 +46,7 @@ describe('snapshots, clones and points in time', () => {
       random: seededRandom(11 + life),
       settings: { ...smallSettings, instantMs: 1 },
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
       compress: compressSync,

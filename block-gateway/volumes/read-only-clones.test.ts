@@ -9,6 +9,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
@@ -35,6 +36,7 @@ beforeEach(async () => {
     random,
     settings: smallSettings,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
   });

@@ -11,6 +11,7 @@ import {
   type Random,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -78,6 +79,7 @@ class Story {
       random: seededRandom(100 + ++this.lives),
       settings: this.settings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
       compress: compressSync,

@@ -6,6 +6,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
@@ -21,6 +22,7 @@ async function start() {
     blobs,
     gateway: 'one',
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',

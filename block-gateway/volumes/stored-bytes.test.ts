@@ -12,6 +12,7 @@ import {
   silentLogger,
   systemClock,
   systemDisk,
+  unlimitedMemory,
 } from '#common';
 import { withCode } from '#common/testing/failures';
 import { smallSettings } from '../testing/engine-fixture.ts';
@@ -42,6 +43,7 @@ async function start(on: MemoryStore): Promise<VolumesOfGateway> {
     random: seededRandom(++starts),
     settings: smallSettings,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
     holds: {

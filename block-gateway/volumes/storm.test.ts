@@ -10,6 +10,7 @@ import {
   randomUuid,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
@@ -117,6 +118,7 @@ describe('random concurrent calls', () => {
       random,
       settings: { ...smallSettings, segmentBuffersMax: 64 },
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
       compress: compressSync,

@@ -9,6 +9,7 @@ import {
   seededRandom,
   silentLogger,
   systemDisk,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { withCode, withMessage } from '#common/testing/failures';
@@ -38,6 +39,7 @@ describe('the volume service', () => {
       random: seededRandom(11),
       settings: smallSettings,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
     });

@@ -119,7 +119,7 @@ test('a job always runs one step, whatever clients and other jobs hold', async (
   const running: string[] = [];
   const target = Promise.withResolvers<void>();
   const step = (job: string) =>
-    memory.step(job, 5 * mib, async () => {
+    memory.step({ job, bytes: 5 * mib }, async () => {
       running.push(job);
       expect(currentTransfer()).toBeUndefined();
       await target.promise;

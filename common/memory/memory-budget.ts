@@ -2,7 +2,7 @@
  * The memory that one thread may spend on connections, transfers and jobs (DESIGN.md). It has fixed
  * parts, so that no kind of user can starve another.
  */
-import type { Clock } from '../clock.ts';
+import { type Clock, systemClock } from '../clock.ts';
 import { FairGate } from '../shares/fair-gate.ts';
 import { Shares } from '../shares/shares.ts';
 import type { JobPauses } from '../work/job-pauses.ts';
@@ -15,6 +15,8 @@ export interface MemoryBudgetOptions {
   readonly bytes: number;
   /** Collects the garbage if buffers have grown by more than this since it last did. */
   readonly limitGarbage?: ((bytesMax: number) => void) | undefined;
+  /** Only a process that records its crashes pauses jobs. */
+  readonly pauses?: JobPauses | undefined;
 }
 
 export interface JobStep {
@@ -43,19 +45,6 @@ const garbageCheckBytes = 2 * 1024 * 1024;
 /** Beside other transfers, a buffer takes at most a quarter of what its tenant may still take. */
 const spareRoomFactor = 4;
 const noSpare: SpareMemory = { bytes: 0, release: () => {} };
-
-/** Runs a step of a job within the budget of this logger's thread, unless the job is paused. */
-export function jobStep<T>(
-  {
-    memory,
-    pauses,
-  }: { readonly memory?: MemoryBudget | undefined; readonly pauses?: JobPauses | undefined },
-  { job, bytes, isEssential = false }: JobStep,
-  work: () => Promise<T>,
-): Promise<T> {
-  const watched = pauses === undefined || isEssential ? work : () => pauses.watch(job, work);
-  return memory === undefined ? watched() : memory.step(job, bytes, watched);
-}
 
 export class MemoryBudget implements TransferBudget {
   readonly clock: Clock;
@@ -112,10 +101,15 @@ export class MemoryBudget implements TransferBudget {
     return noSpare;
   }
 
-  /** Runs a step of a background job once `bytes` fit. It must not run a step of the same job. */
-  async step<T>(job: string, bytes: number, work: () => Promise<T>): Promise<T> {
+  /**
+   * Runs a step of a background job once `bytes` fit, unless the job is paused. The step must not
+   * run another step of the same job.
+   */
+  async step<T>({ job, bytes, isEssential = false }: JobStep, work: () => Promise<T>): Promise<T> {
+    const { pauses } = this.options;
+    const watched = pauses === undefined || isEssential ? work : () => pauses.watch(job, work);
     try {
-      return await this.jobs.within(job, bytes, work);
+      return await this.jobs.within(job, bytes, watched);
     } finally {
       this.noteUsed(bytes);
     }
@@ -129,3 +123,6 @@ export class MemoryBudget implements TransferBudget {
     this.options.limitGarbage?.(this.options.bytes * garbageShare);
   }
 }
+
+/** For tests and tools, in which nothing should wait for memory. */
+export const unlimitedMemory = new MemoryBudget({ clock: systemClock, bytes: 2 ** 50 });

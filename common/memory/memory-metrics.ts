@@ -25,15 +25,14 @@ const gauges: readonly (readonly [string, string, (budget: MemoryBudget) => numb
   ],
 ];
 
-export function meterMemory(budget: () => MemoryBudget | undefined, metrics: Metrics): void {
+export function meterMemory(budget: () => MemoryBudget, metrics: Metrics): void {
   for (const [name, help, read] of gauges)
     new Gauge({
       name,
       help,
       registers: [metrics],
       collect() {
-        const present = budget();
-        this.set(present === undefined ? 0 : read(present));
+        this.set(read(budget()));
       },
     });
   new Counter({
@@ -42,7 +41,7 @@ export function meterMemory(budget: () => MemoryBudget | undefined, metrics: Met
     registers: [metrics],
     collect() {
       this.reset();
-      this.inc(budget()?.refusals ?? 0);
+      this.inc(budget().refusals);
     },
   });
 }

@@ -10,6 +10,7 @@ import {
   systemDisk,
   systemRandom,
   Undo,
+  unlimitedMemory,
 } from '#common';
 import { type CommitLog, openState, stateSettings } from '#core/state';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
@@ -25,7 +26,12 @@ export function loggedDatabases() {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-log-'));
   const opened = new Undo();
   const secret = Buffer.alloc(24, 7);
-  const common = { clock: systemClock, random: systemRandom, log: silentLogger };
+  const common = {
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createCluster({
     ...common,
     ring: fixedPlacement([0], []),

@@ -1,6 +1,13 @@
 /** Status and the guards between the refill of a disk and the rebuild of its fragments. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createMetrics, defaultsOf, Failure, silentLogger, systemClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  Failure,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createReplicator, memoryCursors, replicatorSettings } from '#replicator';
 import { buildRing, parseRingSpec } from '#ring';
@@ -17,6 +24,7 @@ const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 5, devices }
 function start(world: ReplicatorFixture) {
   const settings = { ...defaultsOf(replicatorSettings), enabled: false, settleMs: 0, restRatio: 0 };
   const replicator = createReplicator({
+    memoryBudget: unlimitedMemory,
     ring,
     settings,
     devices: world.devices,

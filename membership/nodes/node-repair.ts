@@ -2,7 +2,7 @@
  * The replicator of a storage node. It scrubs and heals the node's devices and runs the
  * controller's tasks; it never coordinates.
  */
-import { Failure, Undo } from '#common';
+import { Failure, type MemoryBudget, Undo } from '#common';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
 import type { CallHandler, DeviceService } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
@@ -17,7 +17,7 @@ export interface NodeRepairParts {
   /** It grows when a map adds devices. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   readonly connect: MembershipParts['connect'];
-  readonly context: MembershipContext;
+  readonly context: MembershipContext & { readonly memoryBudget: MemoryBudget };
 }
 
 interface Running {
@@ -73,6 +73,7 @@ export class NodeRepair {
     this.opened.add(() => membership.close());
     const replicator = createReplicator({
       log,
+      memoryBudget: context.memoryBudget,
       metrics,
       ring: membership.view,
       devices: membership.devices,

@@ -1,6 +1,13 @@
 /** The census separates objects, versions and uploads, and lists a bounded number of buckets. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -8,7 +15,13 @@ import { createMemoryCluster } from '../testing/memory-cluster.ts';
 test('counts by kind, project and bucket, and keeps its result through an outage', async () => {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
-  const parts = { ...cluster, clock, random: seededRandom(2), log: silentLogger };
+  const parts = {
+    ...cluster,
+    clock,
+    random: seededRandom(2),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
   onTestFinished(() => service.close());
   const { accounts, containers, objects, uploads } = service;
@@ -44,7 +57,13 @@ test('counts by kind, project and bucket, and keeps its result through an outage
 
 test('a count that had to wait is not reused for a multiple of that wait', async () => {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
-  const parts = { ...createMemoryCluster(random), clock, random, log: silentLogger };
+  const parts = {
+    ...createMemoryCluster(random),
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
   onTestFinished(() => service.close());
   const names = Promise.withResolvers<string[]>();
@@ -63,7 +82,14 @@ test('a count that had to wait is not reused for a multiple of that wait', async
 test('the codes of buckets are current while a count runs, and outlast an outage', async () => {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const cluster = createMemoryCluster(random);
-  const parts = { ...cluster, clock, random, log: silentLogger, deviceCount: () => 3 };
+  const parts = {
+    ...cluster,
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    deviceCount: () => 3,
+  };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
   onTestFinished(() => service.close());
   await service.containers.create({ account: 'AUTH_a', name: 'coded', policy: 'ec-2-1' });

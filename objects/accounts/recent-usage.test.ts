@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, memoryThreads, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  memoryThreads,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { type ObjectWorkers, sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService } from '../create-service.ts';
 import type { ObjectService } from '../object-service.ts';
@@ -16,7 +23,15 @@ async function largeAccount() {
   const cluster = createMemoryCluster(random);
   const settings = defaultsOf(objectSettings);
   const open = (workers?: ObjectWorkers) =>
-    createObjectService({ ...cluster, clock, random, settings, workers, log: silentLogger });
+    createObjectService({
+      ...cluster,
+      clock,
+      random,
+      settings,
+      workers,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    });
   const shared = sharedByWorkers('a1', 1_024);
   const [main, worker] = memoryThreads(2).map((threads) => open({ ...shared, threads }));
   if (main === undefined || worker === undefined) throw new Error('no workers');

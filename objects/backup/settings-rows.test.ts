@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -13,7 +13,12 @@ const queued = { kind: 'notification', owner: 'w', name: '1' };
 
 function start() {
   const cluster = createMemoryCluster();
-  const parts = { clock: systemClock, random: seededRandom(1), log: silentLogger };
+  const parts = {
+    clock: systemClock,
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = { ...defaultsOf(objectSettings), containerCacheMs: 0 };
   const service = createObjectService({ ...parts, ...cluster, settings });
   async function* keys() {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, Shares, seededRandom, systemClock } from '#common';
+import { defaultsOf, Shares, seededRandom, systemClock, unlimitedMemory } from '#common';
 import { type Blobs, ReferenceClock } from '#quorum';
 import { patterned } from '../object-service.contract.ts';
 import { objectSettings } from '../settings.ts';
@@ -32,6 +32,7 @@ function world(spareBytes: number, isFast = false) {
       clock: systemClock,
       referenceClock: new ReferenceClock(systemClock),
       spareBodyMemory,
+      memoryBudget: unlimitedMemory,
     };
     const request = { container: { account }, body: pieces(bytes, breaksAt), length };
     const { blobs } = await storeBody(parts, defaultsOf(objectSettings), request, () => {});

@@ -20,7 +20,6 @@ import {
   type Clock,
   directBlockBytes,
   giveBack,
-  type Logger,
   type MemoryBudget,
   needMemory,
   shareLoan,
@@ -79,7 +78,7 @@ export interface BodyParts {
   readonly spareBodyMemory: SpareBodyMemory;
   /** For long bodies. The default uses no other thread. */
   readonly startMd5?: () => RunningMd5;
-  readonly log?: Pick<Logger, 'memory'>;
+  readonly memoryBudget: MemoryBudget;
   readonly garbage?: { explainFull(error: unknown, wantedBytes?: number): unknown };
 }
 
@@ -183,7 +182,7 @@ class BodyWriter {
   private readonly disks: BlobLayout['disks'];
   private readonly quota: QuotaClaim | undefined;
   private readonly spareMemory: SpareBodyMemory;
-  private readonly memory: MemoryBudget | undefined;
+  private readonly memoryBudget: MemoryBudget;
   private readonly account: string;
   /** Bytes reserved from `spareMemory`. */
   private spareBytes = 0;
@@ -214,7 +213,7 @@ class BodyWriter {
     this.blobs = parts.blobs;
     this.settings = settings;
     this.spareMemory = parts.spareBodyMemory;
-    this.memory = parts.log?.memory;
+    this.memoryBudget = parts.memoryBudget;
     this.account = container.account;
     this.batchBytes = wholeBlocks(settings.bodyBufferBytes);
     this.length = length;
@@ -265,7 +264,7 @@ class BodyWriter {
       const message = 'The body exceeds its Content-Length. Correct the header';
       throw objectFailure('body-too-long', message, { facts });
     }
-    this.memory?.noteUsed(chunk.length);
+    this.memoryBudget.noteUsed(chunk.length);
     if (this.pendingBytes < this.batchBytes || this.pendingBytes === this.length) return;
     if (this.spareBytes === 0) this.widen();
     if (this.pendingBytes < this.flushBytes) return;

@@ -2,7 +2,14 @@
 
 import { hash } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  Failure,
+  isFailure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { settingsWith } from '#common/testing/settings';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
@@ -28,7 +35,13 @@ async function start(own: Partial<typeof settings> = {}) {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
   const service = createObjectService({
-    ...{ tables: cluster.tables, blobs: cluster.blobs, clock, log: silentLogger },
+    ...{
+      tables: cluster.tables,
+      blobs: cluster.blobs,
+      clock,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    },
     ...{ settings: { ...settings, ...own }, random: seededRandom(2), soleCoordinator: true },
     deviceCount: () => 3,
   });

@@ -10,6 +10,7 @@ import {
   replaceWhole,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { createObjectService } from '../create-service.ts';
@@ -35,14 +36,23 @@ beforeEach(() => {
 
 function parts(blobDeletesMax = 1000) {
   const { tables, blobs } = cluster;
-  const own = { settings: { ...settings, blobDeletesMax }, deletions: { disk, path } };
+  const own = {
+    settings: { ...settings, blobDeletesMax },
+    deletions: { disk, path },
+    memoryBudget: unlimitedMemory,
+  };
   return { tables, blobs, clock, random, log: silentLogger, lossEpoch: () => 1, ...own };
 }
 
 const queueOf = (
   blobDeletesMax?: number,
   workers?: { threads: { self: number }; processId: string },
-) => new DeletionQueue({ ...parts(blobDeletesMax), sole: { isActive: false }, workers });
+) =>
+  new DeletionQueue({
+    ...parts(blobDeletesMax),
+    sole: { isActive: false },
+    workers,
+  });
 const worker = (self: number, processId: string) => ({ threads: { self }, processId });
 
 /** The timers of the killed process never fire. */
@@ -58,7 +68,11 @@ async function addBlobs(queue: DeletionQueue, count: number): Promise<void> {
 }
 
 async function withObjects() {
-  const service = createObjectService({ ...parts(), soleCoordinator: true });
+  const service = createObjectService({
+    ...parts(),
+    soleCoordinator: true,
+    memoryBudget: unlimitedMemory,
+  });
   const { container } = await service.containers.create({ account: 'a', name: 'box' });
   const ref = { container, name: 'k' };
   const { uploadId } = await service.uploads.create(ref, {});
@@ -78,7 +92,11 @@ test.each(['a stop', 'kill -9', 'a power loss'])(
     if (how === 'a stop') await service.close();
     restartWith(how === 'kill -9' ? disk.survivors() : disk.crash(random));
     expect(cluster.stored.size).toBe(2);
-    const next = createObjectService({ ...parts(), soleCoordinator: true });
+    const next = createObjectService({
+      ...parts(),
+      soleCoordinator: true,
+      memoryBudget: unlimitedMemory,
+    });
     await clock.advance(2000);
     await next.close();
     expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
@@ -219,7 +237,12 @@ test('a deletion that a full device refused is retried after one delay, on a ful
 
 test('unwritten entries are limited, and their retries end with a stop', async () => {
   refuse('open');
-  const options = { folder: { disk, path }, clock, log: silentLogger, worker: 0 };
+  const options = {
+    folder: { disk, path },
+    clock,
+    log: silentLogger,
+    worker: 0,
+  };
   const idle = { recoveryDelayMs: () => 0, handle: async () => {}, onBacklog: () => {} };
   const journal = new DeletionJournal({ ...options, ...idle, startId: 'a'.repeat(16) });
   const line = 'x'.repeat(1024 ** 2);
@@ -266,7 +289,12 @@ test("an entry in which release 0.5.0 queued a part copy's source deletes nothin
   const object = objectRef(ref.container, 'copy');
   const upload = { row: uploadOf(object, 'u1'), object, hasEnded: false, waits: true };
   const entry = { blobs: [...cluster.stored.keys()], refs: [object], isShared: true, claim: 'u1' };
-  const options = { folder: { disk, path }, clock, log: silentLogger, worker: 0 };
+  const options = {
+    folder: { disk, path },
+    clock,
+    log: silentLogger,
+    worker: 0,
+  };
   const idle = { recoveryDelayMs: () => 1e9, handle: async () => {}, onBacklog: () => {} };
   const journal = new DeletionJournal({ ...options, ...idle, startId: 'a'.repeat(16) });
   journal.record(JSON.stringify({ ...entry, upload }));

@@ -1,6 +1,13 @@
 /** Full devices are a passing fault while the blobs of deleted objects are still queued. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { isReclaimingSpace } from '#quorum';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -9,7 +16,13 @@ import { createMemoryCluster } from '../testing/memory-cluster.ts';
 test('a body that would fit into the queued blobs is told to retry', async () => {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
-  const parts = { ...cluster, clock, random: seededRandom(2), log: silentLogger };
+  const parts = {
+    ...cluster,
+    clock,
+    random: seededRandom(2),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
   onTestFinished(() => service.close());
   const { container } = await service.containers.create({ account: 'AUTH_a', name: 'box' });

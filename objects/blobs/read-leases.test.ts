@@ -2,7 +2,14 @@
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { patterned } from '../object-service.contract.ts';
 import { objectSettings } from '../settings.ts';
@@ -23,7 +30,14 @@ const minuteMs = 60_000;
 async function twoProcesses() {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1), clock);
-  const parts = { ...cluster, clock, random: seededRandom(2), log: silentLogger, settings };
+  const parts = {
+    ...cluster,
+    clock,
+    random: seededRandom(2),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   const link = { isCut: false, writes: 0 };
   const update: typeof cluster.tables.update = async (...given) => {
     link.writes += 1;

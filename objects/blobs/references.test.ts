@@ -4,7 +4,14 @@
  */
 // @slow
 import { expect, test } from 'vitest';
-import { defaultsOf, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  type Random,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { patterned, readAll } from '../object-service.contract.ts';
@@ -76,6 +83,7 @@ class Story {
       clock: new VirtualClock(),
       random: this.random,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
     });
   }
 

@@ -1,7 +1,14 @@
 /** When blobs are shared, and what a share that fails leaves behind. */
 import { hash } from 'node:crypto';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { isInternal } from '../containers/internal-container.ts';
 import { createObjectService } from '../create-service.ts';
@@ -35,7 +42,13 @@ async function start() {
     partBytesMin: 1,
     objectBytesMax: 200,
   };
-  const parts = { clock, settings, log: silentLogger, random: seededRandom(2) };
+  const parts = {
+    clock,
+    settings,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    random: seededRandom(2),
+  };
   const service = createObjectService({ ...cluster, ...parts, soleCoordinator: true });
   onTestFinished(() => service.close());
   const {

@@ -3,11 +3,8 @@ import { type MemoryBudget, Shares } from '#common';
 
 export type SpareBodyMemory = Pick<Shares, 'hasRoomFor' | 'tryTake' | 'release'>;
 
-export function spareBodyMemory(
-  bytesMax: number,
-  memory: MemoryBudget | undefined,
-): SpareBodyMemory {
-  const pools = [new Shares(bytesMax), ...(memory === undefined ? [] : [memory.spare])];
+export function spareBodyMemory(bytesMax: number, memory: MemoryBudget): SpareBodyMemory {
+  const pools = [new Shares(bytesMax), memory.spare];
   const hasRoomFor = (account: string, bytes?: number) =>
     pools.every((pool) => pool.hasRoomFor(account, bytes));
   return {

@@ -10,6 +10,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import { seedsOf } from '#common/testing/cases';
 import { noise } from '#common/testing/noise';
@@ -48,7 +49,12 @@ function ringOfClasses() {
 const ring = ringOfClasses();
 
 async function start({ compression = true, allRead = true, system = {} } = {}) {
-  const shared = { clock: systemClock, random: seededRandom(4), log: silentLogger };
+  const shared = {
+    clock: systemClock,
+    random: seededRandom(4),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),

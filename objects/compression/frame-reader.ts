@@ -26,14 +26,14 @@ const framesInTurnMax = 64;
 
 export class FrameReader {
   private readonly blobs: Pick<Blobs, 'stream'>;
-  private readonly memory: MemoryBudget | undefined;
+  private readonly memory: MemoryBudget;
   /** A blob never changes, and its ID is not used again. */
   private readonly indexes = new LRUCache<string, Uint32Array>({
     maxSize: cacheBytesMax,
     sizeCalculation: ({ byteLength }) => byteLength + cacheEntryBytes,
   });
 
-  constructor(blobs: Pick<Blobs, 'stream'>, memory?: MemoryBudget) {
+  constructor(blobs: Pick<Blobs, 'stream'>, memory: MemoryBudget) {
     this.blobs = blobs;
     this.memory = memory;
   }
@@ -49,7 +49,7 @@ export class FrameReader {
       for (let number = first; number < until; number++) {
         const start = number * frameBytes;
         const original = await readFrame(reader, blob, number);
-        this.memory?.noteUsed(original.length);
+        this.memory.noteUsed(original.length);
         yield original.subarray(Math.max(0, offset - start), end - start);
         if ((number - first + 1) % framesInTurnMax === 0) await nextTurn();
       }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { zstdCompressSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
-import { defaultsOf, isFailure, seededRandom, VirtualClock } from '#common';
+import { defaultsOf, isFailure, seededRandom, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { noise } from '#common/testing/noise';
 import { ReferenceClock } from '#quorum';
@@ -29,13 +29,16 @@ const golden = fs.readFileSync(join(import.meta.dirname, 'golden/compressed-blob
 
 function readerOf(stored: Buffer, length = original.length) {
   const reads: [offset: number, length: number][] = [];
-  const reader = new FrameReader({
-    async *stream(_id, offset, bytes) {
-      reads.push([offset, bytes]);
-      for (let at = offset; at < Math.min(offset + bytes, stored.length); at += 100)
-        yield stored.subarray(at, Math.min(at + 100, offset + bytes));
+  const reader = new FrameReader(
+    {
+      async *stream(_id, offset, bytes) {
+        reads.push([offset, bytes]);
+        for (let at = offset; at < Math.min(offset + bytes, stored.length); at += 100)
+          yield stored.subarray(at, Math.min(at + 100, offset + bytes));
+      },
     },
-  });
+    unlimitedMemory,
+  );
   const blob = { id: 'blob', length, storedLength: golden.length };
   return { reads, read: (at: number, bytes: number) => buffer(reader.stream(blob, at, bytes)) };
 }
@@ -111,7 +114,8 @@ function storeStream(body: AsyncIterable<Buffer>, length: number) {
     blobs,
     clock,
     referenceClock: new ReferenceClock(clock),
-    spareBodyMemory: spareBodyMemory(0, undefined),
+    spareBodyMemory: spareBodyMemory(0, unlimitedMemory),
+    memoryBudget: unlimitedMemory,
   };
   const source = Object.assign(body, { md5: () => '' });
   const request = { container: { account: 'a' }, body: source, length, compresses: true };

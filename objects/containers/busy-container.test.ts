@@ -1,7 +1,14 @@
 /** One worker owns a container's row, so its reads must not grow with concurrent requests. */
 import { Buffer } from 'node:buffer';
 import { expect, test, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -10,7 +17,12 @@ async function start() {
   const clock = new VirtualClock();
   const { tables, blobs } = createMemoryCluster(seededRandom(1));
   const get = vi.spyOn(tables, 'get');
-  const rest = { log: silentLogger, random: seededRandom(2), settings: defaultsOf(objectSettings) };
+  const rest = {
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    random: seededRandom(2),
+    settings: defaultsOf(objectSettings),
+  };
   const service = createObjectService({ tables, blobs, clock, ...rest });
   const { container } = await service.containers.create({ account: 'a', name: 'box' });
   await service.objects.put({ container, name: 'o', body: Buffer.from('x') });

@@ -2,7 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { defaultsOf, type Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  type Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
@@ -27,6 +34,7 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
     blobs: cluster.blobs,
     clock,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     soleCoordinator,
     random: seededRandom(seed),
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10 },

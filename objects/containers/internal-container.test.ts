@@ -1,6 +1,6 @@
 /** Only its owner deletes a pin: no job, rule or request rewrites or deletes it. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { patterned } from '../object-service.contract.ts';
@@ -17,7 +17,12 @@ async function start() {
     cluster.blobs.open(options?.code ? { id: `${random.bytes(16).toString('hex')}010201` } : {});
   const service = createObjectService({
     ...{ tables: cluster.tables, blobs: { ...cluster.blobs, open }, clock, random },
-    ...{ settings: defaultsOf(objectSettings), log: silentLogger, deviceCount: () => 3 },
+    ...{
+      settings: defaultsOf(objectSettings),
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      deviceCount: () => 3,
+    },
   });
   onTestFinished(() => service.close());
   const refOf = async (name: string) => ({

@@ -1,6 +1,6 @@
 /** Which buckets vouch that none of their objects has a public ACL. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createLogger, defaultsOf, seededRandom, systemClock } from '#common';
+import { createLogger, defaultsOf, seededRandom, systemClock, unlimitedMemory } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -11,7 +11,14 @@ test('a bucket that is created beside members of an older release does not', asy
   const { tables, blobs } = createMemoryCluster(random, clock);
   let isUpgraded = false;
   const objects = createObjectService({
-    ...{ tables, blobs, clock, random, log: createLogger({ level: 'error' }) },
+    ...{
+      tables,
+      blobs,
+      clock,
+      random,
+      log: createLogger({ level: 'error' }),
+      memoryBudget: unlimitedMemory,
+    },
     settings: defaultsOf(objectSettings),
     allNotePublicAcls: () => isUpgraded,
   });

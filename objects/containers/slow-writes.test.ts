@@ -1,6 +1,6 @@
 /** Writes that take longer than the lease of their container, which does not change. */
 import { expect, test } from 'vitest';
-import { defaultsOf, silentLogger } from '#common';
+import { defaultsOf, silentLogger, unlimitedMemory } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { createObjectService } from '../create-service.ts';
 import { objectTable } from '../rows/tables.ts';
@@ -12,7 +12,13 @@ async function slowPut(isSlow: (table: string) => boolean) {
   const world = new TestReplicas();
   const { clock, random } = world;
   const cluster = world.cluster();
-  const parts = { ...cluster, clock, random, log: silentLogger };
+  const parts = {
+    ...cluster,
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
   await service.containers.create({ account: 'a', name: 'box' });
   const container = await service.containers.open('a', 'box');

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { createObjectService } from '../create-service.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectService } from '../object-service.ts';
@@ -53,7 +53,12 @@ test('decryption fails for tampered data, a later format version or another key'
 });
 
 function openOn(cluster: MemoryCluster, seed: number): ObjectService {
-  const shared = { clock: systemClock, random: seededRandom(seed), log: silentLogger };
+  const shared = {
+    clock: systemClock,
+    random: seededRandom(seed),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = defaultsOf(objectSettings);
   return createObjectService({ ...cluster, ...shared, settings, secret: Buffer.alloc(32, 7) });
 }

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
@@ -19,7 +19,14 @@ async function filled() {
   const cluster = createMemoryCluster(random, clock);
   const open = () => {
     const settings = defaultsOf(objectSettings);
-    const parts = { clock, random, log: silentLogger, secret: Buffer.alloc(32, 7), settings };
+    const parts = {
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      secret: Buffer.alloc(32, 7),
+      settings,
+    };
     const opened = createObjectService({ ...cluster, ...parts });
     onTestFinished(() => opened.close());
     return opened;

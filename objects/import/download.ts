@@ -1,6 +1,5 @@
 /** Stores the body of a source's object and checks it against its ETag. Nothing is visible yet. */
 import { createHash } from 'node:crypto';
-import { jobStep } from '#common';
 import { chosenDisks } from '../blobs/blob-layout.ts';
 import { storeBody } from '../blobs/body-writer.ts';
 import { mayCompress } from '../compression/may-compress.ts';
@@ -65,7 +64,9 @@ export async function download(
   };
   const store = () => storeBody(context, limits, request, discard);
   const step = { job: 'import', bytes: Math.min(2 * size, heldBytesMax) };
-  const { md5, blobs, inline } = await (throttle ? jobStep(context.log, step, store) : store());
+  const { md5, blobs, inline } = await (throttle
+    ? context.memoryBudget.step(step, store)
+    : store());
   if (stored) return { info: { ...object.info, system: stored }, blobs, body: inline };
   const isMultipart = kind === 'multipart';
   const computed = isMultipart ? sizes && combinedEtag(parts) : md5;

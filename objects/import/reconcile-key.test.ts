@@ -233,10 +233,10 @@ test.each(['off', 'enabled'] as const)(
 test("a client's copy does not wait for the steps of a background import", async () => {
   const { context, source, pass, ids } = await start('off');
   const memory = new MemoryBudget({ clock: context.clock, bytes: 2 ** 25 });
-  Object.assign(context, { log: Object.assign(context.log.child({}), { memory }) });
+  Object.assign(context, { memoryBudget: memory });
   source.put(name, 'one');
   const slowSource = Promise.withResolvers<void>();
-  const background = memory.step('import', 2 ** 23, () => slowSource.promise);
+  const background = memory.step({ job: 'import', bytes: 2 ** 23 }, () => slowSource.promise);
   await pass();
   expect(await ids()).toHaveLength(1);
   slowSource.resolve();

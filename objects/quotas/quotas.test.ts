@@ -5,6 +5,7 @@ import {
   memoryThreads,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { countedOf, countHoldings } from '../containers/container-holdings.ts';
@@ -26,7 +27,15 @@ async function project(quotas: Record<string, string>, buckets = 1) {
   const settings = { ...defaultsOf(objectSettings), partBytesMin: 1 };
   const open = (workers?: ObjectWorkers) =>
     withQuotas(
-      createObjectService({ ...cluster, clock, random, settings, workers, log: silentLogger }),
+      createObjectService({
+        ...cluster,
+        clock,
+        random,
+        settings,
+        workers,
+        log: silentLogger,
+        memoryBudget: unlimitedMemory,
+      }),
     );
   const shared = sharedByWorkers('a1', 1_024);
   const [main, worker] = memoryThreads(2).map((threads) => open({ ...shared, threads }));

@@ -9,6 +9,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
@@ -49,7 +50,12 @@ async function start(system = {}) {
     return { id, region: 1, zone: id, ip: `10.0.0.${id}`, port: 6200, device: 'd', weight: 1 };
   });
   const shape = { part_power: 4, replicas: 3, overload: 0, min_part_hours: 0, seed: 1 };
-  const shared = { clock, random: seededRandom(4), log: silentLogger };
+  const shared = {
+    clock,
+    random: seededRandom(4),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),

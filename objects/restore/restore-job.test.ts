@@ -10,6 +10,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
@@ -45,7 +46,13 @@ async function start(system = withVersioning({}, 'enabled'), devices: Devices = 
     ...defaultsOf(objectSettings),
     ...{ inlineBytesMax: 1000, blobDeleteDelayMs: 0, partBytesMin: 1 },
   };
-  const parts = { ...createMemoryCluster(random), clock: systemClock, random, log: silentLogger };
+  const parts = {
+    ...createMemoryCluster(random),
+    clock: systemClock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings, devices, soleCoordinator: true });
   closing.push(service.close);
   const { container } = await service.containers.create({ account: 'a', name: 'c', system });

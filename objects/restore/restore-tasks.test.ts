@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -9,7 +9,12 @@ import { withVersioning } from '../versions/versioning.ts';
 const scope = { prefix: '', mode: 'undelete', atMs: 0 } as const;
 
 async function started() {
-  const parts = { clock: new VirtualClock(), random: seededRandom(1), log: silentLogger };
+  const parts = {
+    clock: new VirtualClock(),
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = defaultsOf(objectSettings);
   const service = createObjectService({ ...createMemoryCluster(), ...parts, settings });
   onTestFinished(service.close);

@@ -1,7 +1,7 @@
 /** A failed write that stays on one replica of an old shard, on the real cluster client. */
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, silentLogger } from '#common';
+import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
 import { withCode } from '#common/testing/failures';
 import type { RowKey } from '#wire';
 import { TestReplicas } from '../../quorum/testing/world.ts';
@@ -14,7 +14,13 @@ async function open({ soleCoordinator = false } = {}) {
   const world = new TestReplicas();
   const { clock, random } = world;
   const cluster = world.cluster();
-  const parts = { clock, random, log: silentLogger, settings: defaultsOf(objectSettings) };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings: defaultsOf(objectSettings),
+  };
   const service = createObjectService({ ...cluster, ...parts, soleCoordinator });
   const { container } = await world.run(service.containers.create({ account: 'a', name: 'box' }));
   const ref = { container, name: 'k' };

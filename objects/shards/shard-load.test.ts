@@ -5,6 +5,7 @@ import {
   seededRandom,
   silentLogger,
   type ThreadCalls,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { sliceOfPartition } from '#wire';
@@ -34,6 +35,7 @@ async function machine(slices: number, settings = {}) {
       },
       clock,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       random: seededRandom(seed),
       workers,
       settings: { ...defaultsOf(objectSettings), ...settings },

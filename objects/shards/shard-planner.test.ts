@@ -1,7 +1,14 @@
 /** Containers are split as they grow and merged as they shrink. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -15,6 +22,7 @@ function open() {
       ...cluster,
       clock,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       // Every write triggers a count of its container.
       random: { ...seededRandom(1), below: () => 0 },
       settings: { ...defaultsOf(objectSettings), shardRowsMax: 10 },

@@ -1,6 +1,6 @@
 /** The order in which tasks get their pages. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createLogger, defaultsOf, seededRandom, VirtualClock } from '#common';
+import { createLogger, defaultsOf, seededRandom, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -13,7 +13,15 @@ async function startTasks(accounts: readonly string[], runPage: (clock: VirtualC
   const { tables, blobs } = createMemoryCluster(random, clock);
   const log = createLogger({ level: 'error' });
   const settings = defaultsOf(objectSettings);
-  const objects = createObjectService({ tables, blobs, clock, random, log, settings });
+  const objects = createObjectService({
+    tables,
+    blobs,
+    clock,
+    random,
+    log,
+    memoryBudget: unlimitedMemory,
+    settings,
+  });
   onTestFinished(() => objects.close());
   for (const [at, account] of accounts.entries()) {
     const { container } = await objects.containers.create({ account, name: 'bucket' });

@@ -1,6 +1,13 @@
 /** An object service over a memory cluster, in which a test can act before an update of a row. */
 import { onTestFinished, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { Tables } from '#quorum';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -21,7 +28,13 @@ export function hookedService({ soleCoordinator = false } = {}) {
     return await cluster.tables.update(ref, ...rest);
   };
   const service = createObjectService({
-    ...{ clock, random, soleCoordinator, log: silentLogger },
+    ...{
+      clock,
+      random,
+      soleCoordinator,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    },
     tables: { ...cluster.tables, update },
     blobs: cluster.blobs,
     settings: {

@@ -6,6 +6,7 @@ import {
   memoryThreads,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import type { Tables } from '#quorum';
@@ -17,7 +18,12 @@ import { createMemoryCluster } from '../testing/memory-cluster.ts';
 
 test('another worker repeats a failed completion at once, and another process waits', async () => {
   const { tables, blobs } = createMemoryCluster(seededRandom(3));
-  const parts = { blobs, clock: new VirtualClock(), log: silentLogger };
+  const parts = {
+    blobs,
+    clock: new VirtualClock(),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const start = (seed: number, tables: Tables, workers?: ObjectWorkers) => {
     const own = { tables, workers, random: seededRandom(seed) };
     return createObjectService({ ...parts, ...own, settings: defaultsOf(objectSettings) });
@@ -49,7 +55,13 @@ test('completing an upload that has ended reads no versions from before its star
   const [clock, random] = [new VirtualClock(), seededRandom(3)];
   const cluster = createMemoryCluster(random, clock);
   const settings = defaultsOf(objectSettings);
-  const parts = { clock, random, settings, log: silentLogger };
+  const parts = {
+    clock,
+    random,
+    settings,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const { containers, objects, uploads } = createObjectService({ ...cluster, ...parts });
   const system = { versioning: 'enabled' };
   const { container } = await containers.create({ account: 'a', name: 'box', system });

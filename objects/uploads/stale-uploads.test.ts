@@ -1,6 +1,6 @@
 /** An upload expires by the age of its newest part. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -11,7 +11,13 @@ const hourMs = 3_600_000;
 test('only uploads without a recent part are aborted, and their blobs deleted', async () => {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
-  const parts = { ...cluster, clock, random: seededRandom(2), log: silentLogger };
+  const parts = {
+    ...cluster,
+    clock,
+    random: seededRandom(2),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
   onTestFinished(() => service.close());
   const { uploads } = service;

@@ -1,6 +1,13 @@
 /** The protocol of a change, with decisions that no request of the object service makes. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { containerChanged } from '../containers/current-container.ts';
 import { createObjectService } from '../create-service.ts';
@@ -25,7 +32,14 @@ async function start(older: ObjectFields = {}, newer: ObjectFields = {}) {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const cluster = createMemoryCluster(random, clock);
   const settings = defaultsOf(objectSettings);
-  const parts = { ...cluster, clock, random, settings, log: silentLogger };
+  const parts = {
+    ...cluster,
+    clock,
+    random,
+    settings,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const [service, rival] = [createObjectService(parts), createObjectService(parts)];
   onTestFinished(async () => void (await Promise.all([service.close(), rival.close()])));
   const system = { versioning: 'enabled' };

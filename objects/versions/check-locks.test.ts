@@ -1,7 +1,7 @@
 /** Object Lock holds for every caller of the object service. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
 import { createObjectService } from '../create-service.ts';
 import { isDynamic, manifestField } from '../large-objects.ts';
@@ -22,7 +22,13 @@ async function lockedVersion() {
   const random = seededRandom(1);
   const service = createObjectService({
     ...createMemoryCluster(random, clock),
-    ...{ clock, random, log: silentLogger, settings: defaultsOf(objectSettings) },
+    ...{
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      settings: defaultsOf(objectSettings),
+    },
   });
   await service.containers.create({ account: 'a', name: 'c' });
   const name = 'ledger';

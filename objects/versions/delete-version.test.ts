@@ -1,7 +1,14 @@
 /** Deletions of versions, and Swift's deletions that leave no delete marker. */
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { importField } from '../import/import-service.ts';
@@ -17,7 +24,14 @@ async function start(versioning: 'enabled' | 'suspended') {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const cluster = createMemoryCluster(random, clock);
   const settings = defaultsOf(objectSettings);
-  const service = createObjectService({ ...cluster, clock, random, settings, log: silentLogger });
+  const service = createObjectService({
+    ...cluster,
+    clock,
+    random,
+    settings,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  });
   onTestFinished(service.close);
   const { container } = await service.containers.create({
     account: 'a',

@@ -1,6 +1,6 @@
 /** `currentAt` against a record of what a GET would have returned. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { decodeObjectRow } from '../rows/object-row.ts';
 import { objectValue } from '../rows/object-value.ts';
@@ -17,7 +17,13 @@ const expiry = { conditions: { ifNoneMatch: ['*'] }, leaves: 'nothing' } as cons
 async function start(seed = 1, system = withVersioning({}, 'enabled')) {
   const [clock, random] = [new VirtualClock(), seededRandom(seed)];
   const settings = defaultsOf(objectSettings);
-  const parts = { ...createMemoryCluster(random, clock), clock, random, log: silentLogger };
+  const parts = {
+    ...createMemoryCluster(random, clock),
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...parts, settings, soleCoordinator: true });
   onTestFinished(service.close);
   const { objects, containers, internals } = service;

@@ -6,7 +6,15 @@
 
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  isFailure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { Tables } from '#quorum';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
@@ -37,6 +45,7 @@ class World {
       clock: this.clock,
       random: seededRandom(seed),
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       settings: defaultsOf(objectSettings),
     });
   }

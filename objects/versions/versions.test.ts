@@ -1,7 +1,14 @@
 import { Buffer } from 'node:buffer';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { defaultsOf, type Failure, seededRandom, silentLogger, systemClock } from '#common';
+import {
+  defaultsOf,
+  type Failure,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import type { Container, VersionListEntry } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
@@ -22,6 +29,7 @@ beforeEach(async () => {
     clock: systemClock,
     random: seededRandom(4),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10, containerCacheMs: 0 },
   });
   container = (await service.containers.create({ account: 'AUTH_v', name: 'box' })).container;
@@ -280,6 +288,7 @@ test('after concurrent puts, exactly the acknowledged versions are listed, newes
     clock: systemClock,
     random: seededRandom(9),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
   });
   // Another process: no lock is shared, so the rows alone decide.
@@ -305,6 +314,7 @@ test('concurrent completions of an upload create one version, which keeps its da
     clock: systemClock,
     random: seededRandom(11),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
   });
   const ref = { container, name: 'm' };

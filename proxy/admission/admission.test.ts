@@ -2,7 +2,14 @@
 
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { createMetrics, defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, type Rates, withRates } from '#objects';
 import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
@@ -16,7 +23,12 @@ const mib = 1024 * 1024;
 
 async function createWorld() {
   const clock = new VirtualClock();
-  const shared = { clock, log: silentLogger, random: seededRandom(1) };
+  const shared = {
+    clock,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    random: seededRandom(1),
+  };
   const { tables, blobs } = createMemoryCluster(seededRandom(2), clock);
   const settings = defaultsOf(proxySettings);
   const objects = createObjectService({ tables, blobs, settings, ...shared });

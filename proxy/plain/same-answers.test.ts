@@ -1,7 +1,7 @@
 /** A differential test: the fast path and Node's parser must treat every request alike. */
 import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { type ListeningServer, listenHttp } from '../http-server.ts';
 import { proxySettings } from '../settings.ts';
 import { exchangeRaw } from '../testing/raw-http.ts';
@@ -13,7 +13,13 @@ interface Listening {
 
 async function listen(isNodeOnly: boolean): Promise<Listening> {
   const seen: string[] = [];
-  const shared = { clock: systemClock, random: seededRandom(1), log: silentLogger, isNodeOnly };
+  const shared = {
+    clock: systemClock,
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    isNodeOnly,
+  };
   const server = await listenHttp(
     {
       ...shared,

@@ -2,7 +2,14 @@
 
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
@@ -19,6 +26,7 @@ beforeAll(async () => {
     clock: systemClock,
     random: seededRandom(1),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     ring: fixedPlacement([0, 1, 2]),
     salt: Buffer.alloc(16),

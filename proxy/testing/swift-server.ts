@@ -1,6 +1,6 @@
 /** A Swift test server over an in-memory cluster, with two projects. */
 
-import { createMetrics, seededRandom, silentLogger, systemClock } from '#common';
+import { createMetrics, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import { createObjectService, type ObjectService } from '#objects';
 import { feedReplication } from '#replicator/feed/lazy-replication';
@@ -82,7 +82,13 @@ export async function startSwiftServer(
 ): Promise<TestSwiftServer> {
   const settings = settingsWith(proxySettings, changes);
   const cluster = createMemoryCluster(seededRandom(7), clock);
-  const shared = { clock, random: seededRandom(8), log: silentLogger, settings };
+  const shared = {
+    clock,
+    random: seededRandom(8),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   const objects = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,

@@ -1,14 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import {
-  alignedPool,
-  Gate,
-  giveBack,
-  MemoryBudget,
-  seededRandom,
-  silentLogger,
-  VirtualClock,
-} from '#common';
+import { alignedPool, Gate, giveBack, MemoryBudget, seededRandom, VirtualClock } from '#common';
 import type { Blobs } from '../blobs.ts';
 import { onHardDisk } from '../testing/hard-disk.ts';
 import { TestReplicas } from '../testing/world.ts';
@@ -49,8 +41,9 @@ test.each([undefined, { k: 3, m: 2 }])(
   'stalled streams hold no more than the spare memory, and others still finish (code %o)',
   async (code) => {
     const memory = new MemoryBudget({ clock: new VirtualClock(), bytes: 32 * mebibyte });
-    const log = Object.assign(silentLogger.child({}), { memory });
-    const { blobs } = new TestReplicas({ devices: 5, fragments: 5, log }).cluster();
+    const { blobs } = new TestReplicas({ devices: 5, fragments: 5 }).cluster(0, {
+      memoryBudget: memory,
+    });
     const { id } = await blobs.put([data], { code });
     const stalled = Array.from({ length: 40 }, () =>
       blobs.stream(id, 0, data.length, data.length)[Symbol.asyncIterator](),

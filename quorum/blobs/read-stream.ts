@@ -48,12 +48,11 @@ export async function* readStream(
   const isWide = isLong && core.wideStreams < wideStreamsMax;
   const usualBytes = isWide ? longReadBytes : blobReadBytesMax;
   /** Of each read that is in flight or not yet sent, oldest first. */
-  const reserved: { readonly runBytes: number; readonly spare: SpareMemory | undefined }[] = [];
-  const { memory } = core.log;
+  const reserved: { readonly runBytes: number; readonly spare: SpareMemory }[] = [];
   const releaseOldest = () => {
     const oldest = reserved.shift();
     core.runBytes -= oldest?.runBytes ?? 0;
-    oldest?.spare?.release();
+    oldest?.spare.release();
   };
   let at = offset;
   const start = (): StreamRead | undefined => {
@@ -65,9 +64,9 @@ export async function* readStream(
       return undefined;
     if (core.runBytes + runBytes > runMemoryBytesMax) runBytes = 0;
     const wantedBytes = Math.min(runBytes || usualBytes, Math.max(end - at, 2 * narrowReadBytes));
-    const spare = memory?.takeSpare(wantedBytes, 2 * narrowReadBytes);
-    if (spare?.bytes === 0 && reserved.length > 0) return undefined;
-    const isShrunk = spare !== undefined && spare.bytes < wantedBytes;
+    const spare = core.memoryBudget.takeSpare(wantedBytes, 2 * narrowReadBytes);
+    if (spare.bytes === 0 && reserved.length > 0) return undefined;
+    const isShrunk = spare.bytes < wantedBytes;
     if (isShrunk) runBytes = 0;
     core.runBytes += runBytes;
     reserved.push({ runBytes, spare });
@@ -87,7 +86,7 @@ export async function* readStream(
       ahead = start();
       for (let piece = unsent.shift(); piece !== undefined; piece = unsent.shift()) yield piece;
       releaseOldest();
-      memory?.noteUsed(bytes);
+      core.memoryBudget.noteUsed(bytes);
     }
   } finally {
     if (isWide) core.wideStreams -= 1;

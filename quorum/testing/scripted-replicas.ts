@@ -1,5 +1,5 @@
 /** The core of a client over memory devices, on which a script decides the fate of each call. */
-import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
+import { createMetrics, defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
 import type { RowKey, Version } from '#wire';
 import { Core } from '../core.ts';
 import { HybridClock } from '../hybrid-clock.ts';
@@ -57,6 +57,7 @@ export class ScriptedReplicas extends TestReplicas {
       random,
       settings: { ...defaultsOf(clusterSettings), failuresMax: 100, ...options.settings },
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       blobSlice: () => 0,
     });

@@ -10,6 +10,7 @@ import {
   type Random,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
@@ -106,6 +107,7 @@ export class TestReplicas {
       random: this.random,
       settings: { ...defaultsOf(clusterSettings), ...this.options.settings },
       log: this.options.log ?? silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       ...parts,
     });

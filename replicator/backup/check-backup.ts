@@ -97,7 +97,7 @@ export class BackupCheck {
   private async read({ path, what, bytes = 0, bodies = [] }: NamedFile): Promise<void> {
     const { repository, objects, access, proof } = this.checking;
     try {
-      await backupStep(objects.internals.context.log, bytes, async () => {
+      await backupStep(objects.internals.context.memoryBudget, bytes, async () => {
         const packed = await readPacked(repository, bodies);
         for (const one of packed.size > 0 ? packed.values() : [await repository.read(path)])
           if (isDamage(one)) throw one;

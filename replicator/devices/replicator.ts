@@ -9,6 +9,7 @@ import {
   type Clock,
   type JobOptions,
   type Logger,
+  type MemoryBudget,
   type Metrics,
   noteActivity,
   type RunningJob,
@@ -54,6 +55,7 @@ export interface ReplicatorParts {
   readonly clock: Clock;
   readonly settings: ReplicatorSettings;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   readonly metrics: Metrics;
   /** The blob references of every table. Without it, no garbage is collected. */
   readonly referrers?: Referrers;
@@ -178,7 +180,18 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const irreparable = new IrreparableList(settings.irreparableMax);
   const throttle = new Throttle({ clock, bytesPerSecond, clientCalls });
   const nowUs = () => clock.nowUs();
-  const common = { layout, throttle, tally, irreparable, nowUs, clock, cursors, settings, log };
+  const common = {
+    layout,
+    throttle,
+    tally,
+    irreparable,
+    nowUs,
+    clock,
+    cursors,
+    settings,
+    log,
+    memoryBudget: parts.memoryBudget,
+  };
   const slots = copySlots(settings.copiesInFlightMax);
   const stripes = new StripeRepairer({ ...common, slots });
   const partitions = new PartitionRepairer({ ...common, slots, renew: parts.renew });

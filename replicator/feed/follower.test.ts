@@ -1,6 +1,6 @@
 import './follower-election.ts';
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, silentLogger } from '#common';
+import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
 import { createObjectService, type FeedDestination } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { TestReplicas } from '../../quorum/testing/world.ts';
@@ -15,7 +15,13 @@ function setUp() {
   const refused = new Set(['bad']);
   const start = (process: string) => {
     const cluster = world.cluster();
-    const common = { clock, random, log: silentLogger, settings: defaultsOf(objectSettings) };
+    const common = {
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      settings: defaultsOf(objectSettings),
+    };
     const service = createObjectService({
       ...cluster,
       ...common,

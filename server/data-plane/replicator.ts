@@ -34,6 +34,7 @@ export async function openReplicator(
   const failedBefore = failedReads();
   const replicator = createReplicator({
     log,
+    memoryBudget: context.memoryBudget,
     metrics,
     ring: membership.view,
     devices: membership.devices,

@@ -114,7 +114,7 @@ export function verifyCalls(verifier: Verifier, { volumes }: Gateway): Handlers<
 
 function openRemains(
   { folder, membership, salt }: Parts,
-  { clock, random, log, settings }: ServerContext,
+  { clock, random, log, memoryBudget, settings }: ServerContext,
   isLeft: (device: number) => boolean,
 ): ReturnType<VerifierParts['openRemains']> {
   const gone = absentDevice(new Failure('unreachable', 'device-lost', 'The device is lost'));
@@ -130,6 +130,7 @@ function openRemains(
     clock,
     random,
     log,
+    memoryBudget,
     metrics: createMetrics(),
   });
 }

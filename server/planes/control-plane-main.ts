@@ -26,6 +26,7 @@ import { type OpenedIdentity, openIdentity, openServices } from '../control-plan
 import { hostSocketOf } from '../host/guest-sockets.ts';
 import { sendGatewayError } from '../interfaces/api-listener.ts';
 import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
+import { createMemoryBudget } from '../memory-budget.ts';
 import type { ServerContext } from '../process/context.ts';
 import { systemMachine } from '../workers/system-machine.ts';
 import {
@@ -117,7 +118,8 @@ function contextOf({ context }: Handover): ServerContext {
     random: systemRandom,
     net: systemNet,
   };
-  return { ...context, ...system, log, metrics, work };
+  const memoryBudget = createMemoryBudget(system.machine);
+  return { ...context, ...system, log, metrics, memoryBudget, work };
 }
 
 function remoteObjectApi(): ObjectApi {

@@ -1,6 +1,6 @@
 /** The components and settings that every part of a process receives. */
 
-import type { Address, ProcessContext, ThreadCalls } from '#common';
+import type { Address, MemoryBudget, ProcessContext, ThreadCalls } from '#common';
 import type { ConnectionBalance, ConnectionCounts } from '#common/threads/connection-balance';
 import type { ProcessClock } from '#membership/clock/process-clock';
 import type { SharedByWorkers } from '#objects/containers/shared-by-workers';
@@ -14,6 +14,8 @@ export const firstProcessName = 'pileus';
 
 export interface ServerContext extends ProcessContext<Settings> {
   readonly machine: Machine;
+  /** The budget of this thread. */
+  readonly memoryBudget: MemoryBudget;
   /** Set only in the main thread of a data plane or a node. */
   readonly time?: ProcessClock | undefined;
   /** Set only in the main thread of a process with several workers. */

@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { jobStep, silentLogger, startJob, VirtualClock, WorkHealth } from '#common';
+import { MemoryBudget, silentLogger, startJob, VirtualClock, WorkHealth } from '#common';
 import { withCode } from '#common/testing/failures';
 import { workProblem } from '#membership/status/failing-work';
 import { CrashRecord, type CrashRecordParts } from './crash-record.ts';
@@ -35,7 +35,7 @@ function machine() {
     }
     await clock.advance(1_000);
     const problems = () => work.failing().map((one) => workProblem({ ...one, node: 'm1' }));
-    return { clock, log, record, running, problems };
+    return { clock, record, running, problems };
   };
   return { folder, start };
 }
@@ -50,13 +50,14 @@ async function afterThreeDeaths() {
 }
 
 test('the job that ran at three deaths pauses for an hour, and status says why', async () => {
-  const { clock, log, running, problems } = await afterThreeDeaths();
+  const { clock, record, running, problems } = await afterThreeDeaths();
+  const memory = new MemoryBudget({ clock, bytes: 2 ** 20, pauses: record.pauses });
   expect(running).toEqual(['scrub']);
   expect(problems().join()).toMatch(
     /restarted 3 times.*SIGKILL.*limit of 256 MiB.*paused for an hour: backup\..*down.*up/,
   );
   const step = (isEssential: boolean) =>
-    jobStep(log, { job: 'backup', bytes: 1, isEssential }, async () => 'done');
+    memory.step({ job: 'backup', bytes: 1, isEssential }, async () => 'done');
   await expect(step(false)).rejects.toThrow(withCode('too-many-waiting'));
   expect(await step(true)).toBe('done');
   await clock.advance(3_605_000);

@@ -81,7 +81,6 @@ export async function openCloud(
   const log = machine.createLogger({
     work,
     idleness: new Idleness(clock),
-    memory: createMemoryBudget(machine),
     pauses: components.crashes?.pauses,
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
@@ -116,6 +115,7 @@ export async function openCloud(
       random,
       net,
       machine,
+      memoryBudget: createMemoryBudget({ ...machine, pauses: components.crashes?.pauses }),
       log,
       metrics: machine.createMetrics(log),
       work,

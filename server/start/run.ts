@@ -81,8 +81,7 @@ async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContex
   const file = join(config.data, 'log', 'pileus.log');
   const [level, work] = [settings.cloud.logLevel, new WorkHealth(systemClock)];
   const machine = systemMachine();
-  const memory = createMemoryBudget(machine);
-  const log = createLogger({ level, file, work, memory }).child({ node: config.name });
+  const log = createLogger({ level, file, work }).child({ node: config.name });
   machine.prepare(settings, log, opened);
   const role = controllerOf(config) === undefined ? 'single' : 'node';
   const timed = { folder: dataFolder(config.data), settings: settings.cloud, machine };
@@ -94,6 +93,7 @@ async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContex
     clock: systemClock,
     random: systemRandom,
     net: systemNet,
+    memoryBudget: createMemoryBudget(machine),
     machine,
     log,
     metrics: machine.createMetrics(log),

@@ -43,7 +43,7 @@ export interface ApiParts {
 
 export function openCluster(
   { folder, membership, salt, workers, slowCalls }: ApiParts & { readonly slowCalls: SlowCalls },
-  { clock, settings, random, log, metrics, machine }: ServerContext,
+  { clock, settings, random, log, memoryBudget, metrics, machine }: ServerContext,
   opened: Undo,
 ): Cluster {
   const threads = workers?.threads;
@@ -61,6 +61,7 @@ export function openCluster(
     clock,
     random,
     log,
+    memoryBudget,
     metrics,
   });
   opened.add(() => cluster.close());
@@ -75,7 +76,7 @@ interface ObjectsParts extends ApiParts {
 
 export function createObjects(
   { folder, membership, masterKeys, workers, cluster, soleCoordinator }: ObjectsParts,
-  { clock, settings, random, log, machine }: ServerContext,
+  { clock, settings, random, log, memoryBudget, machine }: ServerContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
   const outgoing = outgoingGateOf(folder);
@@ -127,6 +128,7 @@ export function createObjects(
     clock,
     random,
     log,
+    memoryBudget,
   });
   return objects;
 }

@@ -116,6 +116,7 @@ export async function openObjectWorker(
         settings: context.settings.gateway,
         clock: context.clock,
         log: context.log.child({ room: 'gateway' }),
+        memoryBudget: context.memoryBudget,
       });
     },
     prepareToEnd: () => objects.prepareToEnd(),

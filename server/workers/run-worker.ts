@@ -34,14 +34,26 @@ export function runWorker(
   const folder = dataFolder(root, machine);
   const file = folder.path('log', 'pileus.log');
   const work = new WorkHealth(clock);
-  const memory = createMemoryBudget(machine, { self, count: counters.weights.length });
+  const memoryBudget = createMemoryBudget(machine, { self, count: counters.weights.length });
   const log = machine
-    .createLogger({ level: settings.cloud.logLevel, file, work, memory })
+    .createLogger({ level: settings.cloud.logLevel, file, work })
     .child({ worker: self });
   const metrics = createMetrics();
   meterWorker(self, metrics);
-  meterMemory(() => memory, metrics);
-  const context = { clusterId, name, settings, log, metrics, work, machine, clock, random, net };
+  meterMemory(() => memoryBudget, metrics);
+  const context = {
+    clusterId,
+    name,
+    settings,
+    log,
+    metrics,
+    work,
+    machine,
+    clock,
+    random,
+    net,
+    memoryBudget,
+  };
   const threads = new ThreadCalls(transport);
   const workers = workerShare(threads, counters, machine);
   offerCollection(threads);

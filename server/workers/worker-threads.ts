@@ -47,7 +47,8 @@ export async function startWorkers(
 ): Promise<ServerContext> {
   const { clusterId, name, settings, log, clock, machine } = context;
   meterWorker(0, context.metrics);
-  meterMemory(() => context.log.memory, context.metrics);
+  let { memoryBudget } = context;
+  meterMemory(() => memoryBudget, context.metrics);
   const [usual = 1, fewer = 1] = [false, true].map((hasHardDisks) =>
     workerCount(settings, { ...machine, devices, hasHardDisks }),
   );
@@ -59,7 +60,7 @@ export async function startWorkers(
     return context;
   }
   // Before anything has used the budget of a sole worker.
-  Object.assign(log, { memory: createMemoryBudget(machine, { self: 0, count }) });
+  memoryBudget = createMemoryBudget({ ...machine, pauses: log.pauses }, { self: 0, count });
   const counters = createCounters(count, randomHex(context.random, 8));
   const start = { counters, clusterId, name, settings, folder: folder.root };
   const pool = new WorkerPool({ group, start, machine, log });
@@ -115,7 +116,7 @@ export async function startWorkers(
     spread: (address, kind) => spreadConnections({ ...share, divert: group.divert }, address, kind),
     metrics: () => pool.metrics(),
   };
-  return { ...context, workers };
+  return { ...context, memoryBudget, workers };
 }
 
 function createCounters(workers: number, processId: string): SharedCounters {

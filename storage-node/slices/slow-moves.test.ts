@@ -8,6 +8,7 @@ import {
   seededRandom,
   silentLogger,
   systemError,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { clusterSettings, createCluster, fixedPlacement } from '#quorum';
@@ -64,6 +65,7 @@ async function machine(deviceCount: number) {
     random,
     settings: defaultsOf(clusterSettings),
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
   });
   /** Advances the time until `work` has settled. */

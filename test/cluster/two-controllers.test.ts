@@ -13,6 +13,7 @@ import {
   systemNet,
   systemRandom,
   Undo,
+  unlimitedMemory,
   WorkHealth,
 } from '#common';
 import { request } from '#common/testing/http';
@@ -44,6 +45,7 @@ async function open(name: string): Promise<ControlCore> {
     settings,
     random: systemRandom,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     clock: systemClock,
     net: systemNet,

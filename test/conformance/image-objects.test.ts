@@ -1,7 +1,7 @@
 /** Creating an image from an object must not bypass the object store's authorization. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SourceObject, UserObjects } from '#cloud/image';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import type { StoredContent } from '#core/disk-files/stored-content';
 import type { Endpoints } from '#membership/endpoints';
 import { createObjectService, type ObjectService } from '#objects';
@@ -74,6 +74,7 @@ beforeAll(async () => {
     tables: cluster.tables,
     blobs: cluster.blobs,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     clock: systemClock,
     settings: { ...defaultsOf(proxySettings), inlineBytesMax: 1_000, containerCacheMs: 0 },
     random: seededRandom(2),

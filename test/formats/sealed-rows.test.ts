@@ -1,7 +1,7 @@
 /** A replacement of the master key finds each kind of sealed row, as its own module writes it. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import type { KeyChain, MasterSecret } from '#common/crypto/master-keys';
 import { StoredKeys } from '#core/secret/stored-keys';
 import { LogRows } from '#failover/ring-log/log-rows';
@@ -20,7 +20,14 @@ test('after resealing, the new key alone opens every kind of row, and the former
   const cluster = createMemoryCluster(random);
   const { tables } = cluster;
   const open = (secret: MasterSecret) => {
-    const parts = { ...cluster, secret, random, clock: systemClock, log: silentLogger };
+    const parts = {
+      ...cluster,
+      secret,
+      random,
+      clock: systemClock,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    };
     const objects = createObjectService({
       ...parts,
       settings: defaultsOf(objectSettings),

@@ -12,7 +12,7 @@ import * as net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { assert, createMetrics, defaultsOf, systemNet, Undo } from '#common';
+import { assert, createMetrics, defaultsOf, systemNet, Undo, unlimitedMemory } from '#common';
 import { until } from '#common/testing/until';
 import { ownRelease } from '#membership/version';
 import { createObjectService, objectSettings } from '#objects';
@@ -73,6 +73,7 @@ async function openRegion(folder: string) {
     ring: fixedPlacement([0]),
     devices: new Map(store.devices.entries()),
     settings: defaultsOf(clusterSettings),
+    memoryBudget: unlimitedMemory,
   });
   const objects = createObjectService({
     ...shared,
@@ -80,6 +81,7 @@ async function openRegion(folder: string) {
     settings: defaultsOf(objectSettings),
     replication: feedReplication({ open: cluster.openFeed }),
     soleCoordinator: true,
+    memoryBudget: unlimitedMemory,
   });
   const joined = Promise.withResolvers<AsyncBuckets>();
   const openBuckets = async (regions: Regions) => {

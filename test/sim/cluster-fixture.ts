@@ -8,6 +8,7 @@ import {
   type Random,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { type Cluster, clusterSettings, createCluster, fixedPlacement, KeyHasher } from '#quorum';
@@ -106,6 +107,7 @@ export class ClusterFixture {
       random: this.random,
       settings: defaultsOf(clusterSettings),
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
     });
   }
@@ -148,6 +150,7 @@ export class ClusterFixture {
       clock: this.clock,
       settings: { ...defaultsOf(replicatorSettings), enabled: false, restRatio: 0 },
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
     });
   }

@@ -2,7 +2,14 @@
 // @slow
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
-import { createMetrics, defaultsOf, MemoryDisk, silentLogger, systemClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  MemoryDisk,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { relieveSsds } from '#membership/disks/relieve-ssds';
@@ -53,7 +60,13 @@ async function start() {
       });
     }
   }
-  const shared = { ...cluster, clock: systemClock, random: world.random, log: silentLogger };
+  const shared = {
+    ...cluster,
+    clock: systemClock,
+    random: world.random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const service = createObjectService({ ...shared, settings: defaultsOf(objectSettings) });
   closing.push(() => cluster.close(), service.close);
   await service.containers.create({ account: 'a', name: 'c' });

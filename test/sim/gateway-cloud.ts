@@ -2,7 +2,14 @@
 import type { KeyStore } from '#block-gateway';
 import { checkBackup, deleteBackup } from '#block-gateway/backups';
 import { snapshotBytes } from '#block-gateway/volume-bytes';
-import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  unlimitedMemory,
+} from '#common';
 import type { VolumeEngine } from '#core/volume';
 import { compressSync, smallSettings } from '../../block-gateway/testing/engine-fixture.ts';
 import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
@@ -23,6 +30,7 @@ export async function gatewayOver(
     random,
     compress: compressSync,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     settings: smallSettings,
     gateway: 'gateway-1',

@@ -4,7 +4,7 @@
  */
 // @slow
 import { expect, test } from 'vitest';
-import { createMetrics, defaultsOf, isFailure, silentLogger } from '#common';
+import { createMetrics, defaultsOf, isFailure, silentLogger, unlimitedMemory } from '#common';
 import {
   type Container,
   ContainerRows,
@@ -72,7 +72,15 @@ class Scene {
       this.blobIds.set(body, ref.id);
       return ref;
     };
-    const parts = { tables, blobs, clock, random, log: silentLogger, settings };
+    const parts = {
+      tables,
+      blobs,
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      settings,
+    };
     this.service = createObjectService({ ...parts, mapLifeMs: 80 });
   }
 
@@ -97,6 +105,7 @@ class Scene {
     }
     const quick = { enabled: false, orphanGraceMs: 0, orphanKeepMs: 0, reclaimRestRatio: 0 };
     return createReplicator({
+      memoryBudget: unlimitedMemory,
       ring: { partitionCount: 1, primaries: () => devices.map((_, id) => ({ id })) },
       devices: new Map(
         devices.map(({ memory }, id) => [

@@ -1,7 +1,7 @@
 /** A completed upload's row reaches one device of three. It must not outlive its data. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defaultsOf, type Failure, seededRandom, silentLogger } from '#common';
+import { defaultsOf, type Failure, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { createObjectService, type ObjectService, objectSettings, type UploadRef } from '#objects';
 import { readAll } from '../../objects/object-service.contract.ts';
 import { TestReplicas } from '../../quorum/testing/world.ts';
@@ -47,7 +47,13 @@ function front(skewUs = 0): ObjectService {
     });
   };
   const random = seededRandom(world.random.below(2 ** 32));
-  const shared = { clock: world.clock, random, log: silentLogger, settings };
+  const shared = {
+    clock: world.clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   return createObjectService({ ...shared, tables, blobs });
 }
 

@@ -120,8 +120,8 @@ async function verify(
   if (isFailure(manifest)) return { backup, ...counts, damage: manifest.message };
   const found = await unlessFailing(volumes.backupSource(manifest.volume), 'volume-missing');
   const source = found?.head.state === 'ready' ? found : undefined;
-  const { keys, log } = volumes.routerParts.context;
-  const parts = { store, keys, log, random: volumes.options.random };
+  const { keys, log, memoryBudget } = volumes.routerParts.context;
+  const parts = { store, keys, log, memoryBudget, random: volumes.options.random };
   const damage = await orDamage(
     placementOf(store, backup, manifest).then((record) =>
       verifyBackup({ ...request, ...parts, record, manifest, source, counts }),

@@ -1,5 +1,5 @@
 /** Reads the points of a backup, each as the changes since the one read before it. */
-import { Failure, jobStep, type Logger, readAhead } from '#common';
+import { Failure, type MemoryBudget, readAhead } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { Volume } from '../../engine/volume.ts';
@@ -24,7 +24,7 @@ export interface BackupSink extends Pick<Volume, 'write'>, Partial<Pick<Volume, 
   select?(region: number, packs: ReadonlyMap<Pack, RegionIndex>): Promise<readonly Pack[]>;
 }
 
-export type ReaderParts = Pick<EngineContext, 'keys' | 'log'>;
+export type ReaderParts = Pick<EngineContext, 'keys' | 'memoryBudget'>;
 
 interface ChangedRegion {
   readonly region: number;
@@ -47,7 +47,7 @@ export class BackupReader {
   readonly folder: BackupFolder;
   private readonly reading: Reading;
   private readonly key: Buffer | undefined;
-  private readonly log: Logger;
+  private readonly memoryBudget: MemoryBudget;
   private before: Pick<SavedPoint, 'tables'> & { readonly regions: Regions } = {
     tables: [],
     regions: new Map(),
@@ -57,14 +57,18 @@ export class BackupReader {
   static async open(
     reading: Reading,
     manifest: Manifest,
-    { keys, log }: ReaderParts,
+    { keys, memoryBudget }: ReaderParts,
   ): Promise<BackupReader> {
     const { passphrase } = reading;
-    return new BackupReader(reading, await unwrapKey(manifest.key, { keys, passphrase }), log);
+    return new BackupReader(
+      reading,
+      await unwrapKey(manifest.key, { keys, passphrase }),
+      memoryBudget,
+    );
   }
 
-  private constructor(reading: Reading, key: Buffer | undefined, log: Logger) {
-    this.log = log;
+  private constructor(reading: Reading, key: Buffer | undefined, memoryBudget: MemoryBudget) {
+    this.memoryBudget = memoryBudget;
     this.folder = new BackupFolder(reading.store, folderOf(reading.record.prefix));
     this.reading = reading;
     this.key = key;
@@ -116,7 +120,7 @@ export class BackupReader {
   private async copy({ region, pack, extents }: UsedPack, sink: BackupSink): Promise<number> {
     checkNotCancelled(this.reading.signal, 'restore');
     const step = { job: 'volume restore', bytes: packCopies * pack.sectors * sectorBytes };
-    await jobStep(this.log, step, async () => {
+    await this.memoryBudget.step(step, async () => {
       const data = await this.folder.readPack(region, pack, this.key);
       for (const one of extents)
         await sink.write(

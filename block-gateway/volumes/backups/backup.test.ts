@@ -8,6 +8,7 @@ import {
   type Random,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { casesOf } from '#common/testing/cases';
@@ -39,6 +40,7 @@ describe('backups', () => {
       random: seededRandom(1),
       settings: { ...smallSettings, segmentBytes: 64 * 1024 },
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',
     });

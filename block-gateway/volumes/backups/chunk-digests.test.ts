@@ -1,5 +1,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { smallSettings } from '../../testing/engine-fixture.ts';
 import { MemoryStore } from '../../testing/memory-store.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes.ts';
@@ -22,6 +29,7 @@ const gateway = () =>
     random: seededRandom(1),
     settings: smallSettings,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',
   });

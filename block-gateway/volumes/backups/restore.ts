@@ -30,10 +30,10 @@ export async function restoreInto(
 export async function restoreOriginal(
   volume: Volume,
   reading: Reading & { readonly manifest: Manifest },
-  { keys, log, tables }: EngineContext,
+  { keys, memoryBudget, tables }: EngineContext,
 ): Promise<void> {
   const { manifest } = reading;
-  const reader = await BackupReader.open(reading, manifest, { keys, log });
+  const reader = await BackupReader.open(reading, manifest, { keys, memoryBudget });
   for (const point of pointsOf(manifest)) {
     const { snapshot: id, name, expiresUs } = point;
     const sizeBytes = sectorAlignedSize(point.sizeBytes);

@@ -1,5 +1,5 @@
 /** Sends snapshots region by region: the packs with the changed data, and a complete index. */
-import { Gate, inParallel, isFailure, jobStep, readAhead } from '#common';
+import { Gate, inParallel, isFailure, readAhead } from '#common';
 import type { ReadOnlyVolume } from '../../engine/reading/read-only-volume.ts';
 import { sectorBytes } from '../../engine/units.ts';
 import type { OpenPoint } from '../service.ts';
@@ -104,7 +104,7 @@ export class Shipment {
       this.last?.tables === tables.join() ? this.last.regions : await folder.readRegions(tables);
     const ranges =
       base?.point === point ? [] : changesOf(source, point, base?.point, request.signal);
-    const limits = { inFlightMax: regionsInFlightMax, memory: source.context.log.memory };
+    const limits = { inFlightMax: regionsInFlightMax, memory: source.context.memoryBudget };
     const shipped = readAhead(
       withUnchanged(inRegions(ranges), before.keys()),
       { ...limits, bytesOf: () => indexBytes },
@@ -203,8 +203,8 @@ export class Shipment {
     };
     await inParallel(inPacks(spans), packsInFlightMax, (pieces) => {
       const step = { job: 'volume backup', bytes: packCopies * sectorsOf(pieces) * sectorBytes };
-      const { log } = this.parts.source.context;
-      return this.packs.within(() => jobStep(log, step, () => putPack(pieces)));
+      const { memoryBudget } = this.parts.source.context;
+      return this.packs.within(() => memoryBudget.step(step, () => putPack(pieces)));
     });
     return index.length === 0
       ? undefined

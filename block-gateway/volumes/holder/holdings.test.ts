@@ -6,6 +6,7 @@ import {
   MemoryDisk,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { withCode } from '#common/testing/failures';
@@ -34,6 +35,7 @@ async function hosts(multiattach = false) {
       settings: { ...smallSettings, leaseMs: 600_000, idleCloseMs: 600_000 },
       secret: Buffer.alloc(32, 5),
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       compress: compressSync,
     });

@@ -6,7 +6,14 @@ import { Buffer } from 'node:buffer';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { defaultsOf, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  isFailure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../../create-service.ts';
 import { objectTable, versionTable } from '../../rows/tables.ts';
 import { objectSettings } from '../../settings.ts';
@@ -42,6 +49,7 @@ async function open({ rows }: Name, versioning = 'enabled') {
     clock,
     random,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     soleCoordinator: true,
     settings: defaultsOf(objectSettings),
   });

@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService, type ObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { inventoryField } from '../config/inventory.ts';
@@ -14,7 +14,12 @@ const keys = Array.from({ length: 250 }, (_, at) => `k${1_000 + at}`);
 
 async function open() {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
-  const parts = { clock, random, log: silentLogger };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = defaultsOf(objectSettings);
   const service = createObjectService({
     ...createMemoryCluster(random, clock),

@@ -1,6 +1,14 @@
 /** What each rule deletes and moves, and that it asks for nothing else. Pages are tiny. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, Failure, Gate, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  Gate,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import {
   createObjectService,
@@ -33,7 +41,13 @@ async function bucketOf(
   system: Record<string, string> = { versioning: 'enabled' },
 ) {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
-  const parts = { clock, random, log: silentLogger, settings: defaultsOf(objectSettings) };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+    settings: defaultsOf(objectSettings),
+  };
   const service = createObjectService({
     ...createMemoryCluster(random, clock),
     ...parts,

@@ -1,6 +1,6 @@
 /** The cost of a lifecycle round, and its resumption after a restart. */
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import {
   createObjectService,
   holdLifecycle,
@@ -25,7 +25,12 @@ const noncurrent =
 function open() {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const cluster = createMemoryCluster(random, clock);
-  const parts = { clock, random, log: silentLogger };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = defaultsOf(objectSettings);
   const service = createObjectService({ ...cluster, ...parts, settings, soleCoordinator: true });
   const deletions = { running: 0, runningMax: 0 };
@@ -160,7 +165,12 @@ test("a project's full backlog of notifications is no failure of the cloud", asy
 
 test('a handoff device that is down holds up only the deletions that must ask it', async () => {
   const world = new TestReplicas({ devices: 6, fragments: 3, isSpread: true });
-  const parts = { clock: world.clock, random: seededRandom(1), log: silentLogger };
+  const parts = {
+    clock: world.clock,
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const { tables, blobs } = world.cluster();
   const settings = defaultsOf(objectSettings);
   const objects = createObjectService({ ...parts, tables, blobs, settings });

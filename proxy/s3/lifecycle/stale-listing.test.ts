@@ -2,7 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { settingsWith } from '#common/testing/settings';
 import { createObjectService, type ObjectService, objectSettings, tagsField } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -29,6 +36,7 @@ async function bucket(versioning: string | undefined, action: string, filter = '
     clock,
     random,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     soleCoordinator: true,
     deviceCount: () => 3,
     settings: settingsWith(objectSettings, {

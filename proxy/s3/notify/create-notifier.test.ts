@@ -9,6 +9,7 @@ import {
   isFailure,
   type Random,
   seededRandom,
+  unlimitedMemory,
   VirtualClock,
   WorkHealth,
 } from '#common';
@@ -110,7 +111,7 @@ class Worker {
       slow(call, /^(put|delete|update)$/.test(name)),
     ]);
     const tables: Tables = Object.fromEntries(calls);
-    const shared = { clock, random, log };
+    const shared = { clock, random, log, memoryBudget: unlimitedMemory };
     const settings = defaultsOf(objectSettings);
     this.objects = createObjectService({ ...shared, tables, blobs: cluster.blobs, settings });
     this.notifier = createNotifier({

@@ -1,6 +1,6 @@
 /** An unacknowledged change on one replica of three has an event if it ever takes effect. */
 import { describe, expect, test } from 'vitest';
-import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
+import { createMetrics, defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
 import type { RowKey } from '#wire';
@@ -14,7 +14,12 @@ const rule =
   '<QueueConfiguration><Queue>a</Queue><Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event></QueueConfiguration>';
 
 function startWorker(world: TestReplicas, heard: string[]) {
-  const parts = { clock: world.clock, random: world.random, log: silentLogger };
+  const parts = {
+    clock: world.clock,
+    random: world.random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const { tables, blobs } = world.cluster();
   const settings = defaultsOf(objectSettings);
   const service = createObjectService({ ...parts, tables, blobs, settings });

@@ -4,11 +4,13 @@ import {
   type Clock,
   createMetrics,
   type Logger,
+  type MemoryBudget,
   type Random,
   seededRandom,
   silentLogger,
   systemClock,
   systemNet,
+  unlimitedMemory,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import { type Overrides, settingsWith } from '#common/testing/settings';
@@ -102,6 +104,7 @@ export interface S3TestServerOptions {
   readonly foreignStores?: ForeignStores;
   readonly importHost?: ImportHost;
   readonly log?: Logger;
+  readonly memoryBudget?: MemoryBudget;
   readonly requests?: RequestRecorder;
   readonly audit?: AuditSink;
   readonly sessionKey?: () => string | undefined;
@@ -116,7 +119,13 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const settings: ProxySettings = settingsWith(proxySettings, options.proxy);
   const cluster = createMemoryCluster(seededRandom(1), clock);
   const { requests, firstSitePort } = options;
-  const shared = { clock, log: options.log ?? silentLogger, random, requests };
+  const shared = {
+    clock,
+    log: options.log ?? silentLogger,
+    memoryBudget: options.memoryBudget ?? unlimitedMemory,
+    random,
+    requests,
+  };
   const { audit, importHost } = options;
   const authenticator = { ...testAuthenticator, ...options.authenticator };
   const { tables, blobs } = options.store ?? cluster;

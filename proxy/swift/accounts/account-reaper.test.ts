@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
 import { allowHandoffs } from '../../../objects/testing/allow-handoffs.ts';
 import { hookedService } from '../../../objects/testing/hooked-service.ts';
@@ -7,7 +7,12 @@ import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts'
 import { deletedField, queueAccountForReaping, reaperWork } from './account-reaper.ts';
 
 test('a deleted account keeps its locked versions, and shows them again', async () => {
-  const base = { clock: systemClock, random: seededRandom(1), log: silentLogger };
+  const base = {
+    clock: systemClock,
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createMemoryCluster(base.random, base.clock);
   const objects = createObjectService({
     ...cluster,

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { readNote } from '../notes.ts';
@@ -7,7 +7,12 @@ import { Expirer, queueExpiry } from './expirer.ts';
 
 test('a round resumes after a restart, and empty hours are stored once a day', async () => {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
-  const parts = { clock, random, log: silentLogger };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const cluster = createMemoryCluster(random, clock);
   const objects = createObjectService({
     ...cluster,
@@ -52,7 +57,12 @@ test('a round resumes after a restart, and empty hours are stored once a day', a
 
 async function idleExpirer(holdsExpiry = () => false) {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
-  const parts = { clock, random, log: silentLogger };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const settings = defaultsOf(objectSettings);
   const objects = createObjectService({
     ...createMemoryCluster(random, clock),

@@ -21,7 +21,7 @@ export function withBackupSources(
   parts: Pick<CloudParts, 'objects' | 'openStore'> & { readonly secret: MasterSecret },
   openOther: ImportHost['open'],
 ): ImportHost['open'] {
-  const { clock, random, log } = parts.objects.internals.context;
+  const { clock, random, memoryBudget } = parts.objects.internals.context;
   const records = backupRecords(parts.objects.records, parts.secret, random);
   const opened = new LRUCache<string, { atMs: number; open: () => Promise<OpenBackup> }>({
     max: openMax,
@@ -53,6 +53,6 @@ export function withBackupSources(
     const { signal } = request;
     const attempt = signal && throughOutages({ clock, random, signal });
     const bucket = { account, name };
-    return new BackupSource(known.open, { ...named, bucket, memory: log.memory, attempt });
+    return new BackupSource(known.open, { ...named, bucket, memory: memoryBudget, attempt });
   };
 }

@@ -1,7 +1,7 @@
 /** A cloud in memory on virtual time, with its backup job. */
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService, type ObjectService, type PutObject, withVersioning } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -36,6 +36,7 @@ export function openSite({
     random,
     secret,
     log: silentLogger,
+    memoryBudget: unlimitedMemory,
     soleCoordinator: true,
     holdsExpiry,
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 100 },

@@ -1,6 +1,6 @@
 /** Uploads the bodies of one leaf. They are stored only when `flush` has returned. */
 import { hash } from 'node:crypto';
-import { Gate, inParallel, type Logger } from '#common';
+import { Gate, inParallel, type MemoryBudget } from '#common';
 import { backupStep } from '../backup-step.ts';
 import { type Body, chunkBytes, chunkFile, chunksOf } from '../repository/bodies.ts';
 import type { ByteRange } from '../repository/file-store.ts';
@@ -19,20 +19,20 @@ const inFlightMax = 4;
 export class BodyWriter {
   private readonly repository: Repository;
   private readonly generation: string;
-  private readonly log: Logger;
+  private readonly memory: MemoryBudget;
   private readonly slots = new Gate({ name: 'backup', inFlightMax, waitingMax: 1_000 });
   private pack: { file: string; bytes: number; messages: Buffer[]; bodies: Body[] } | undefined;
   private failure: { readonly error: unknown } | undefined;
 
-  constructor(repository: Repository, generation: string, log: Logger) {
-    this.log = log;
+  constructor(repository: Repository, generation: string, memory: MemoryBudget) {
+    this.memory = memory;
     this.repository = repository;
     this.generation = generation;
   }
 
   async write({ identity, size, read }: Bytes): Promise<Body> {
     if (size <= packedBytesMax)
-      return await backupStep(this.log, size, async () =>
+      return await backupStep(this.memory, size, async () =>
         this.addToPack(await read({ offset: 0, length: size })),
       );
     const { repository } = this;
@@ -43,7 +43,7 @@ export class BodyWriter {
         const path = pathOf(chunkFile(file, range.offset));
         if (size > chunkBytes && (await this.atTarget(unlessDamaged(repository.store.has(path)))))
           return;
-        await backupStep(this.log, range.length, async () =>
+        await backupStep(this.memory, range.length, async () =>
           this.atTarget(repository.write(path, await read(range))),
         );
       }),
@@ -60,7 +60,7 @@ export class BodyWriter {
       const chunk = bytes.subarray(0, chunkBytes);
       await this.repository.write(pathOf(chunkFile(body.file, body.size)), chunk);
       body.size += chunk.length;
-      this.log.memory?.noteUsed(3 * chunk.length);
+      this.memory.noteUsed(3 * chunk.length);
       [waiting, length] = [[bytes.subarray(chunkBytes)], length - chunk.length];
     };
     for await (const piece of stream) {

@@ -33,8 +33,8 @@ const inFlightMax = 8;
 const attemptsMax = 2;
 
 export async function storeBatch(writing: Writing, planned: readonly Planned[]): Promise<Keyed[]> {
-  const { log } = writing.objects.internals.context;
-  const bodies = new BodyWriter(writing.repository, writing.generation, log);
+  const { memoryBudget } = writing.objects.internals.context;
+  const bodies = new BodyWriter(writing.repository, writing.generation, memoryBudget);
   const storing = { ...writing, bodies, sparse: sparsePacks(planned) };
   const entries = new Map<Planned, Entry | undefined>();
   const store = async (one: Planned) => entries.set(one, await storeOrReport(storing, one));

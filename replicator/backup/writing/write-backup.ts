@@ -164,7 +164,7 @@ async function startDraft(
     parent,
   }: Record<'premises' | 'generation' | 'epoch' | 'parent', string>,
 ): Promise<Draft> {
-  const { clock, log } = parts.objects.internals.context;
+  const { clock, memoryBudget } = parts.objects.internals.context;
   const summary: BackupSummary = {
     id: '',
     epoch,
@@ -180,7 +180,7 @@ async function startDraft(
     omissions: noFindings(),
   };
   const control = await parts.withControlArchive(
-    (archive) => new BodyWriter(repository, generation, log).writeStream(archive),
+    (archive) => new BodyWriter(repository, generation, memoryBudget).writeStream(archive),
     (what) => addFinding(summary.omissions, what),
   );
   return {
@@ -192,7 +192,7 @@ async function startDraft(
 }
 
 async function* storeLeaves(writing: Writing, batches: AsyncIterable<Batch>) {
-  const { memory } = writing.objects.internals.context.log;
+  const memory = writing.objects.internals.context.memoryBudget;
   const limits = { inFlightMax: leavesInFlightMax, memory, bytesOf: () => chunkBytes };
   const leaves = readAhead(batches, limits, (batch) => storeLeaf(writing, batch));
   // An interrupted job never asks for the next leaf.

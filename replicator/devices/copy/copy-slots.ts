@@ -1,5 +1,5 @@
 /** Limits concurrent copies: a row takes one slot, and a blob one per 128 KiB, up to eight. */
-import { Gate, jobStep, type Logger } from '#common';
+import { Gate, type MemoryBudget } from '#common';
 import { blobReadBytesMax, longReadBytes } from '#wire';
 
 const slotBytes = blobReadBytesMax / 8;
@@ -10,9 +10,13 @@ export function copySlots(copiesInFlightMax: number): Gate {
 }
 
 /** Runs a copy that reads `bytes` in all, within the budget of memory. It holds two long reads. */
-export function copyStep<T>(log: Logger, bytes: number, copy: () => Promise<T>): Promise<T> {
+export function copyStep<T>(
+  memory: MemoryBudget,
+  bytes: number,
+  copy: () => Promise<T>,
+): Promise<T> {
   const step = { job: 'repair', bytes: Math.min(bytes, 2 * longReadBytes), isEssential: true };
-  return jobStep(log, step, copy);
+  return memory.step(step, copy);
 }
 
 export function slotsOf(blobBytes: number): number {

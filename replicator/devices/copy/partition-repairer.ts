@@ -1,5 +1,5 @@
 /** Repairs one partition: copies missing rows and blobs to primaries, and empties handoffs. */
-import { assert, type Gate, isFailure, type Logger, messageOf } from '#common';
+import { assert, type Gate, isFailure, type Logger, type MemoryBudget, messageOf } from '#common';
 import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
 import { type BlobDifference, blobDifferences } from '../compare/blob-differences.ts';
@@ -28,6 +28,7 @@ export interface PartitionRepairerParts {
   readonly throttle: Throttle;
   readonly tally: RepairCounters;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   /** Shared by all copies of this machine. */
   readonly slots: Gate;
   readonly settings: Pick<ReplicatorSettings, 'irreparableMax'>;
@@ -160,7 +161,7 @@ export class PartitionRepairer {
         const sources = [...owners.filter((owner) => !targets.includes(owner)), ...strangers];
         for (const owner of targets) {
           if (findings.isGivenUp(owner.device)) continue;
-          const outcome = await copyStep(this.parts.log, blob.length, () =>
+          const outcome = await copyStep(this.parts.memoryBudget, blob.length, () =>
             copyBlob(blob, sources, owner, wait),
           );
           this.settle('blob', blob.id, blob.hash, { targets: [owner], outcome, findings });

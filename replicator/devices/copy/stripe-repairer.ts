@@ -9,7 +9,7 @@
  * A blob with too few fragments is only a reason for verification: most are leftovers of deletions.
  */
 
-import { assert, type Clock, type Gate, isFailure, type Logger } from '#common';
+import { assert, type Clock, type Gate, isFailure, type Logger, type MemoryBudget } from '#common';
 import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -32,6 +32,7 @@ export interface StripeRepairerParts {
   readonly tally: RepairCounters;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   /** Shared by all copies of this machine. */
   readonly slots: Gate;
   readonly settings: Pick<ReplicatorSettings, 'settleMs' | 'irreparableMax'>;
@@ -200,11 +201,11 @@ export class StripeRepairer {
     }
     const strangers = (stripe.holders.get(index) ?? []).filter((holder) => holder !== owner);
     const info = { ...key, length: stripe.fragmentLength };
-    let outcome = await copyStep(this.parts.log, info.length, () =>
+    let outcome = await copyStep(this.parts.memoryBudget, info.length, () =>
       copyBlob(info, strangers, owner, (bytes) => throttle.wait(bytes, signal)),
     );
     if (outcome.outcome !== 'copied' || outcome.written === 0)
-      outcome = await copyStep(this.parts.log, stripe.code.k * info.length, () =>
+      outcome = await copyStep(this.parts.memoryBudget, stripe.code.k * info.length, () =>
         this.make(stripe, index, owner, signal),
       );
     if (outcome.outcome !== 'copied') return outcome;

@@ -10,6 +10,7 @@ import {
   type Random,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import {
@@ -265,6 +266,7 @@ export class Fleet {
 
   private open({ index, links, cursors }: Pick<FleetMachine, 'index' | 'links' | 'cursors'>) {
     return createReplicator({
+      memoryBudget: unlimitedMemory,
       cursors,
       ring: this.view,
       epoch: this.epoch,

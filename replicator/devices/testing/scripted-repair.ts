@@ -1,5 +1,5 @@
 /** The repairers of one partition over memory devices, on whose calls a test can act. */
-import { type Clock, Failure, silentLogger, systemClock } from '#common';
+import { type Clock, Failure, silentLogger, systemClock, unlimitedMemory } from '#common';
 import type { DeviceService } from '#wire';
 import { copySlots } from '../copy/copy-slots.ts';
 import { PartitionRepairer } from '../copy/partition-repairer.ts';
@@ -42,9 +42,26 @@ export class ScriptedRepair {
     throttle.wait = (bytes, signal) => this.enter(`wait ${bytes}`).then(() => wait(bytes, signal));
     this.layout = new Layout({ ring: world.ring, devices, clock, timeoutMs: 600_000 });
     const settings = { irreparableMax: 10, settleMs: 1 };
-    const parts = { layout: this.layout, throttle, tally, clock, settings, slots: copySlots(1) };
-    this.stripes = new StripeRepairer({ ...parts, log: silentLogger });
-    const own = { log: silentLogger, nowUs: () => 0, renew: undefined };
+    const parts = {
+      layout: this.layout,
+      throttle,
+      tally,
+      clock,
+      settings,
+      slots: copySlots(1),
+      memoryBudget: unlimitedMemory,
+    };
+    this.stripes = new StripeRepairer({
+      ...parts,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    });
+    const own = {
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      nowUs: () => 0,
+      renew: undefined,
+    };
     this.partitions = new PartitionRepairer({ ...parts, ...own });
   }
 

@@ -11,6 +11,7 @@ import {
   seededRandom,
   silentLogger,
   systemClock,
+  unlimitedMemory,
 } from '#common';
 import {
   type Cluster,
@@ -142,6 +143,7 @@ export class ReplicatorFixture {
       random: this.random,
       settings: { ...defaultsOf(clusterSettings), suspendMs: 10, suspendMsMax: 10 },
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
     });
   }
@@ -164,6 +166,7 @@ export class ReplicatorFixture {
       clock: this.clock,
       settings: { ...defaultsOf(replicatorSettings), ...quick, ...settings },
       log: pino({ level: 'warn' }, { write: (line) => this.warnings.push(JSON.parse(line).msg) }),
+      memoryBudget: unlimitedMemory,
       metrics: this.metrics,
       isPaused: () => this.isPaused,
       stillNeeded,

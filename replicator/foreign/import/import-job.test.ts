@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -16,7 +16,13 @@ async function importing(kind: 'swift' | 's3') {
     for (const key of ['first', 'kept']) source.put(key, key);
   }
   const service = createObjectService({
-    ...{ ...createMemoryCluster(random, clock), clock, random, log: silentLogger },
+    ...{
+      ...createMemoryCluster(random, clock),
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    },
     settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },
     importHost: async () => ({
       open: ({ bucket }) => (bucket === 'films' ? old.films : old.films_segments),

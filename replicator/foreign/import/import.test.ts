@@ -1,7 +1,15 @@
 // @slow
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  isFailure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import {
   createObjectService,
@@ -35,6 +43,7 @@ async function importing(versioning: 'off' | 'enabled', options: ImportOptions =
       clock,
       random,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },
       importHost: async () => ({
         open: () => source,

@@ -13,7 +13,7 @@ const groupsInFlightMax = 4;
 /** The pages unchanged, unless the source can fetch versions together. */
 export function withBodies({ source, context }: ActiveImport, pages: Pages): Pages {
   if (source.fetch === undefined) return pages;
-  const limits = { inFlightMax: groupsInFlightMax, memory: context.log.memory };
+  const limits = { inFlightMax: groupsInFlightMax, memory: context.memoryBudget };
   return readAhead(inGroups(pages), { ...limits, bytesOf: () => groupBytesMax }, async (keys) => {
     const found = await source.fetch?.(keys.flatMap(smallVersionsOf));
     return keys.map(({ name, history }) => ({

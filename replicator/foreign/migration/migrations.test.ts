@@ -1,6 +1,13 @@
 // @slow
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, legalHoldField, lockModeField, lockUntilField } from '#objects';
 import { objectSettings } from '#objects/settings';
@@ -24,7 +31,13 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
   const old = { small: new MemorySource(versioning), large: new MemorySource(versioning) };
   for (const key of ['a', 'b/c', 'b/d']) for (const one of Object.values(old)) one.put(key, key);
   const objects = createObjectService({
-    ...{ ...createMemoryCluster(random, clock), clock, random, log },
+    ...{
+      ...createMemoryCluster(random, clock),
+      clock,
+      random,
+      log,
+      memoryBudget: unlimitedMemory,
+    },
     settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },
     importHost: async () => ({
       open: ({ bucket }) => (bucket === 'small' ? old.small : old.large),

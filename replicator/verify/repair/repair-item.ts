@@ -9,7 +9,7 @@
  * stamps and concurrent writes do not matter, and all that share a blob are repaired with it.
  */
 import { createHash, hash } from 'node:crypto';
-import { Failure, isFailure, jobStep } from '#common';
+import { Failure, isFailure } from '#common';
 import {
   gatherRange,
   hasCustomerKey,
@@ -59,7 +59,7 @@ export function repairItem(context: ObjectContext, item: LostItem, copy: Version
   const largest = item.blobs.reduce((most, { length }) => Math.max(most, length), 0);
   // A blob, its compressed or coded form, and the next blob.
   const step = { job: 'repair of lost data', bytes: 3 * largest };
-  return jobStep(context.log, step, async () => {
+  return context.memoryBudget.step(step, async () => {
     const { info } = item;
     const key = hasCustomerKey(info)
       ? undefined

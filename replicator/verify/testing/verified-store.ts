@@ -7,6 +7,7 @@ import {
   MemoryDisk,
   silentLogger,
   systemClock,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { settingsWith } from '#common/testing/settings';
@@ -28,7 +29,12 @@ export async function verifiedStore({ compresses = false } = {}) {
   const world = new ReplicatorFixture({ devices: 6 });
   const { random, devices, hasher, ring } = world;
   const cluster = world.cluster();
-  const shared = { clock: systemClock, random, log: silentLogger };
+  const shared = {
+    clock: systemClock,
+    random,
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const sizes = { inlineBytesMax: 1000, blobBytesMax: blobBytes, bodyBufferBytes: blobBytes };
   const objects = createObjectService({
     ...shared,

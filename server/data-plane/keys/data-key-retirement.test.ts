@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -9,7 +9,13 @@ test('a key with a version that cannot be decrypted delays no other retirement',
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
   const cluster = createMemoryCluster(random, clock);
   const open = (fill: number) => {
-    const parts = { clock, random, log: silentLogger, settings: defaultsOf(objectSettings) };
+    const parts = {
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+      settings: defaultsOf(objectSettings),
+    };
     const service = createObjectService({ ...cluster, ...parts, secret: Buffer.alloc(32, fill) });
     onTestFinished(() => service.close());
     return service;

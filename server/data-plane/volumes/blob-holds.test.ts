@@ -1,12 +1,16 @@
 /** The buckets of pins and images that an earlier release left are protected at the next start. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { markInternalContainers } from './blob-holds.ts';
 
 test('both are marked as internal', async () => {
-  const context = { clock: new VirtualClock(), log: silentLogger };
+  const context = {
+    clock: new VirtualClock(),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const objects = createObjectService({
     ...{ ...createMemoryCluster(seededRandom(1)), ...context, random: seededRandom(2) },
     ...{ settings: defaultsOf(objectSettings), deviceCount: () => 3 },

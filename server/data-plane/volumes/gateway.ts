@@ -47,10 +47,10 @@ export async function openGateway(
   opened: Undo,
 ): Promise<Gateway> {
   const { folder, cluster, keySources, holds, traits, isDiskAt, certificates, workers } = parts;
-  const { random, metrics } = context;
+  const { random, memoryBudget, metrics } = context;
   const settings = context.settings.gateway;
   const log = context.log.child({ room: 'gateway' });
-  const common = { clock: context.clock, log };
+  const common = { clock: context.clock, log, memoryBudget };
   await folder.disk.makeDirectory(folder.path('gateway'));
   // `noteRouting` sets these two, because a single machine can become a member while it runs.
   let findMember: FindMember | undefined;

@@ -9,6 +9,7 @@ import {
   type Random,
   randomHex,
   silentLogger,
+  unlimitedMemory,
 } from '#common';
 import { settingsWith } from '#common/testing/settings';
 import { ContainerRows, type ObjectService, objectReferrers, sharedBlobCheck } from '#objects';
@@ -129,6 +130,7 @@ export class ObjectApiNode {
       clock,
       random: this.random,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       settings,
       secret,
       deletions: { disk: this.disk, path: '/deletions' },

@@ -5,7 +5,14 @@
 // @slow
 
 import { expect, test } from 'vitest';
-import { Failure, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  Failure,
+  type Random,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { ObjectRef, ObjectService } from '#objects';
 import type { Tables } from '#quorum';
 import { seedsOf } from '../../../common/testing/cases.ts';
@@ -112,6 +119,7 @@ class World {
       clock: time,
       random,
       log: silentLogger,
+      memoryBudget: unlimitedMemory,
       settings,
       deviceCount: () => 3,
     });

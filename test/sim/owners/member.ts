@@ -5,6 +5,7 @@ import {
   type Failure,
   type Random,
   silentLogger,
+  unlimitedMemory,
   type VirtualClock,
 } from '#common';
 import { type Cluster, clusterSettings, type Placement } from '#quorum';
@@ -89,7 +90,12 @@ export class Member {
     const devices = new Map(ids.map((id) => [id, this.link(id, () => life)]));
     const cluster = this.release.createCluster({
       ...{ ring: ring.placement, devices, salt, clock, random, settings },
-      ...{ coordinator: random.below(2 ** 31), log: silentLogger, metrics: createMetrics() },
+      ...{
+        coordinator: random.below(2 ** 31),
+        log: silentLogger,
+        memoryBudget: unlimitedMemory,
+        metrics: createMetrics(),
+      },
     });
     const died = Promise.withResolvers<'died'>();
     const life: Life = { clock, cluster, devices, died, ringEpoch: ring.epoch };

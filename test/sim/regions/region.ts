@@ -10,6 +10,7 @@ import {
   Failure,
   type Logger,
   type Random,
+  unlimitedMemory,
   type VirtualClock,
 } from '#common';
 import { createObjectService, type ObjectService, objectSettings } from '#objects';
@@ -157,7 +158,12 @@ export class Region {
     const clock = new HostClock(time, this.skew);
     this.clocks[index] = clock;
     const { salt } = this;
-    const common = { clock, random, log: this.around.logOf(this.name) };
+    const common = {
+      clock,
+      random,
+      log: this.around.logOf(this.name),
+      memoryBudget: unlimitedMemory,
+    };
     const cluster = createCluster({
       ...common,
       salt,

@@ -10,6 +10,7 @@ import {
   type Random,
   silentLogger,
   type ThreadCalls,
+  unlimitedMemory,
   type VirtualClock,
 } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
@@ -190,7 +191,13 @@ export class ApiNode {
       log: silentLogger,
     });
     const { view: ring, devices } = membership;
-    const common = { ring, devices, clock, log: silentLogger };
+    const common = {
+      ring,
+      devices,
+      clock,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    };
     const settings = defaultsOf(clusterSettings);
     const openCluster = (threads: ThreadCalls) =>
       createCluster({

@@ -1,8 +1,7 @@
 /** A slow backup store that survives gateway restarts. */
 
 import type { BackupRecord, BackupStore } from '#block-gateway';
-import type { Random, VirtualClock } from '#common';
-import { silentLogger } from '#common';
+import { type Random, unlimitedMemory, type VirtualClock } from '#common';
 import { noKeyStore } from '../../../block-gateway/engine/ciphers.ts';
 import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
 import { restoreInto } from '../../../block-gateway/volumes/backups/restore.ts';
@@ -53,7 +52,10 @@ export class SlowBackups implements BackupStore {
       source.copy(all, offset, from, from + length);
     };
     const request = { record, store: this.inner, name: record.id, project: '' };
-    await restoreInto({ sizeBytes, write }, request, { keys: noKeyStore, log: silentLogger });
+    await restoreInto({ sizeBytes, write }, request, {
+      keys: noKeyStore,
+      memoryBudget: unlimitedMemory,
+    });
     return content.copy().settle(stampsIn(all, 0), bounds);
   }
 

@@ -18,6 +18,7 @@ import {
   MemoryKept,
   type Random,
   silentLogger,
+  unlimitedMemory,
   type VirtualClock,
 } from '#common';
 import type { ApiNode } from '../simulation/api-node.ts';
@@ -104,7 +105,7 @@ export class Gateway {
     const net = new MemoryNet({ time, random }, clock);
     const life: Life = { net, volumes: undefined };
     this.life = life;
-    const shared = { settings, clock, random, log: silentLogger };
+    const shared = { settings, clock, random, log: silentLogger, memoryBudget: unlimitedMemory };
     const disk = diskOf(clock, new SlowDisk(time, this.disk), { time, random });
     try {
       const volumes = await this.front.request((cluster) =>

@@ -10,6 +10,7 @@ import {
   type Random,
   seededRandom,
   silentLogger,
+  unlimitedMemory,
   VirtualClock,
 } from '#common';
 import { settingsWith } from '#common/testing/settings';
@@ -103,6 +104,7 @@ export class Machine {
       deletions: { disk: stores.disk, path: '/deletions' },
       replication: feedReplication({ open: stores.cluster.openFeed, pollMs: 10_000 }),
       importHost: async () => this.importHost(),
+      memoryBudget: unlimitedMemory,
     });
   }
 
@@ -121,6 +123,7 @@ export class Machine {
       keys: testKeys,
       compress: compressSync,
       holds: blobHolds(this.objects, async () => 'service'),
+      memoryBudget: unlimitedMemory,
     });
     return this.gateway;
   }

@@ -2,7 +2,7 @@
 
 import { crc32 } from 'node:zlib';
 import { type BackupCalls, backupCalls } from '#block-gateway';
-import { silentLogger } from '#common';
+import { unlimitedMemory } from '#common';
 import { testKeys } from '../../../block-gateway/testing/volumes-fixture.ts';
 import { restoreInto } from '../../../block-gateway/volumes/backups/restore.ts';
 import { Violation } from '../fixture/fixture.ts';
@@ -42,7 +42,7 @@ async function restoredSums({ calls, place, volume }: Scene): Promise<number[]> 
     await restoreInto(
       { sizeBytes, write },
       { ...place, record: { prefix, chain: [] } },
-      { keys: testKeys, log: silentLogger },
+      { keys: testKeys, memoryBudget: unlimitedMemory },
     );
     sums.add(crc32(all));
   }

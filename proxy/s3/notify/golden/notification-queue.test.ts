@@ -1,6 +1,13 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { createMetrics, defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../../objects/testing/memory-cluster.ts';
 import { fixedTargets } from '../../testing/fixed-targets.ts';
@@ -11,7 +18,12 @@ const golden: Record<string, Record<string, string>> = JSON.parse(
 );
 
 test('delivers the event and the intent of a released queue', async () => {
-  const parts = { clock: new VirtualClock(), random: seededRandom(1), log: silentLogger };
+  const parts = {
+    clock: new VirtualClock(),
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const { tables, blobs } = createMemoryCluster();
   const settings = defaultsOf(objectSettings);
   const objects = createObjectService({ ...parts, tables, blobs, settings });

@@ -1,7 +1,7 @@
 /** Stored targets, as several members see them. */
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../../objects/testing/memory-cluster.ts';
@@ -13,7 +13,12 @@ const partition = { kind: 'notification-target', owner: '' };
 
 /** Its members share the rows, and get no announcements from each other. */
 function createCloud() {
-  const parts = { clock: new VirtualClock(), random: seededRandom(1), log: silentLogger };
+  const parts = {
+    clock: new VirtualClock(),
+    random: seededRandom(1),
+    log: silentLogger,
+    memoryBudget: unlimitedMemory,
+  };
   const { tables, blobs } = createMemoryCluster(seededRandom(1), parts.clock);
   const start = async (setting: readonly string[] = [], more: Partial<TargetParts> = {}) => {
     const objects = createObjectService({

@@ -1,6 +1,6 @@
 /** Sends an object's stored bytes to a peer: with its row if small, otherwise first in pieces. */
 import { Buffer } from 'node:buffer';
-import { Gate, giveBack, inParallel, jobStep } from '#common';
+import { Gate, giveBack, inParallel } from '#common';
 import { type Container, storageClassField } from '#objects';
 import {
   encodeObjectRow,
@@ -124,7 +124,7 @@ export class ContentSender {
     // The piece, and the message that carries it.
     const step = { job: `replication to ${region}`, bytes: 2 * length };
     return this.within(`${region} ${container.id}`, length, () =>
-      this.within(region, length, () => jobStep(context.log, step, read)),
+      this.within(region, length, () => context.memoryBudget.step(step, read)),
     );
   }
 

@@ -1,6 +1,6 @@
 /** Regions in memory, on a virtual clock, that share one directory and call each other directly. */
 import '../../../feed/follower-election.ts';
-import { defaultsOf, Failure, silentLogger } from '#common';
+import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
 import { type Container, createObjectService, type ObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../../objects/testing/memory-cluster.ts';
 import { TestReplicas } from '../../../../quorum/testing/world.ts';
@@ -74,7 +74,12 @@ export class TestSite {
 
   constructor(all: TestSites, self: Entry) {
     const { clock, random } = all.world;
-    const common = { clock, random, log: silentLogger };
+    const common = {
+      clock,
+      random,
+      log: silentLogger,
+      memoryBudget: unlimitedMemory,
+    };
     const cluster = createMemoryCluster(random, clock);
     this.self = self;
     this.objects = createObjectService({
