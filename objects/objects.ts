@@ -127,7 +127,9 @@ async function readObject(
 async function putObject(context: ObjectContext, request: PutObject): Promise<PutOutcome> {
   checkName(request.name);
   const { name, conditions } = request;
-  if (conditions !== undefined && regionsOf(request.container) === undefined)
+  // A body that fits into the row costs less than the check.
+  const isLong = (request.length ?? Infinity) > context.settings.inlineBytesMax;
+  if (conditions !== undefined && isLong && regionsOf(request.container) === undefined)
     await readInContainer(context, request.container, (container) =>
       checkEarly(context, { container, name }, conditions),
     );

@@ -53,7 +53,7 @@ export class JsonRow {
       throw this.malformed('json');
     }
     if (typeof parsed !== 'object' || parsed === null) throw this.malformed('json');
-    this.values = { ...parsed };
+    this.values = parsed as Record<string, unknown>;
   }
 
   has(name: string): boolean {
@@ -76,12 +76,10 @@ export class JsonRow {
     const value = this.values[name];
     if (value === undefined) return noFields;
     if (typeof value !== 'object' || value === null) throw this.malformed(name);
-    const fields: Record<string, string> = {};
-    for (const [key, held] of Object.entries(value)) {
-      if (typeof held !== 'string') throw this.malformed(name);
-      Object.defineProperty(fields, key, { value: held, enumerable: true });
-    }
-    return fields;
+    // `JSON.parse` makes even `__proto__` an ordinary property.
+    if (Array.isArray(value) || Object.values(value).some((held) => typeof held !== 'string'))
+      throw this.malformed(name);
+    return value as Fields;
   }
 
   /** Pairs of text and number. */
