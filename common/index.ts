@@ -47,6 +47,7 @@ export * from './shares/current-tenant.ts';
 export * from './shares/fair-gate.ts';
 export * from './shares/long-loops.ts';
 export * from './shares/pacer.ts';
+export * from './shares/rate-limiter.ts';
 export * from './shares/shares.ts';
 export * from './snappy.ts';
 export { dieWithParent } from './system/parent-death.ts';

@@ -1,8 +1,7 @@
 /** A TCP relay on loopback that behaves like a distant line, and counts the HTTP requests on it. */
 import { once } from 'node:events';
 import * as net from 'node:net';
-import type { Clock } from '#common';
-import { BandwidthLimiter } from '#common/shares/bandwidth-limiter';
+import { type Clock, RateLimiter } from '#common';
 
 export interface LineOptions {
   readonly clock: Clock;
@@ -24,8 +23,9 @@ const requestLine = /^(GET|HEAD|PUT|POST|DELETE) \//;
 
 export class SlowLine implements AsyncDisposable {
   private readonly options: LineOptions;
-  private readonly up: BandwidthLimiter;
-  private readonly down: BandwidthLimiter;
+  private bytes = 0;
+  private readonly up: RateLimiter;
+  private readonly down: RateLimiter;
   private readonly closing = new AbortController();
   private readonly sockets = new Set<net.Socket>();
   private readonly server = net.createServer({ allowHalfOpen: true, noDelay: true }, (near) =>
@@ -35,12 +35,12 @@ export class SlowLine implements AsyncDisposable {
 
   constructor(options: LineOptions) {
     this.options = options;
-    this.up = new BandwidthLimiter(options.clock, options.bytesPerSecond);
-    this.down = new BandwidthLimiter(options.clock, options.bytesPerSecond);
+    this.up = new RateLimiter(options.clock, options.bytesPerSecond);
+    this.down = new RateLimiter(options.clock, options.bytesPerSecond);
   }
 
   get counts(): LineCounts {
-    return { requests: this.requests, bytes: this.up.bytes + this.down.bytes };
+    return { requests: this.requests, bytes: this.bytes };
   }
 
   async listen(): Promise<void> {
@@ -69,11 +69,12 @@ export class SlowLine implements AsyncDisposable {
   }
 
   /** Connections take turns by chunks, as fair senders would. */
-  private async carry(from: net.Socket, to: net.Socket, line: BandwidthLimiter): Promise<void> {
+  private async carry(from: net.Socket, to: net.Socket, line: RateLimiter): Promise<void> {
     const { clock, roundTripMs } = this.options;
     for await (const chunk of from.iterator({ destroyOnReturn: false })) {
       if (line === this.up && requestLine.test(chunk.toString('latin1', 0, 8))) this.requests += 1;
-      await line.wait(chunk.length, this.closing.signal);
+      this.bytes += chunk.length;
+      await line.take(chunk.length, this.closing.signal);
       clock.after(roundTripMs / 2, () => to.write(chunk));
     }
     clock.after(roundTripMs / 2, () => to.end());

@@ -1,5 +1,5 @@
 /** QoS limits of a volume, as token buckets. */
-import type { Clock } from '#common';
+import { type Clock, RateLimiter } from '#common';
 import { headFailure, type Json } from './fields.ts';
 
 /** Absent means no limit. `…PerGib` is multiplied by the volume's size and added. */
@@ -44,40 +44,14 @@ type Direction = 'read' | 'write';
 /** A tenant's own limit can make a request wait for years. A timer beyond 24 days fires at once. */
 const sleepMsMax = 3_600_000;
 
-class Bucket {
-  private readonly clock: Clock;
-  private readonly perMs: number;
-  private readonly most: number;
-  private filledAt: number;
-  private level: number;
-
-  constructor(clock: Clock, perS: number, burstS: number) {
-    this.clock = clock;
-    this.perMs = perS / 1000;
-    this.most = perS * burstS;
-    this.level = this.most;
-    this.filledAt = clock.monotonicMs();
-  }
-
-  /** The time until the bucket has tokens. */
-  delayMs(): number {
-    const now = this.clock.monotonicMs();
-    this.level = Math.min(this.most, this.level + (now - this.filledAt) * this.perMs);
-    this.filledAt = now;
-    return this.level > 0 ? 0 : (1e-6 - this.level) / this.perMs;
-  }
-
-  /** The level may go negative, so that a request larger than the bucket does not starve. */
-  take(amount: number): void {
-    this.level -= amount;
-  }
-}
+/** A request needs only some tokens, so that one larger than the burst does not starve. */
+const tokensMin = 1e-6;
 
 /** A request waits until all buckets that apply to it have tokens. */
 export class QosLimits {
   private readonly clock: Clock;
-  private readonly operations: Record<Direction, readonly Bucket[]>;
-  private readonly bytes: Record<Direction, readonly Bucket[]>;
+  private readonly operations: Record<Direction, readonly RateLimiter[]>;
+  private readonly bytes: Record<Direction, readonly RateLimiter[]>;
   readonly unlimited: boolean;
 
   constructor(clock: Clock, qos: VolumeQos, sizeBytes: number) {
@@ -85,7 +59,7 @@ export class QosLimits {
     const { burstS = 1 } = qos;
     const gib = sizeBytes / 2 ** 30;
     const bucket = (perS: number | undefined) =>
-      perS === undefined ? [] : [new Bucket(clock, perS, burstS)];
+      perS === undefined ? [] : [new RateLimiter(clock, perS, perS * burstS)];
     const iops = bucket(sum(qos.iops, qos.iopsPerGib, gib));
     const bytes = bucket(sum(qos.bytesPerS, qos.bytesPerSPerGib, gib));
     this.operations = {
@@ -123,14 +97,14 @@ export class QosLimits {
   }
 
   private change(direction: Direction, operations: number, bytes: number): void {
-    for (const bucket of this.operations[direction]) bucket.take(operations);
-    for (const bucket of this.bytes[direction]) bucket.take(bytes);
+    for (const bucket of this.operations[direction]) bucket.spend(operations);
+    for (const bucket of this.bytes[direction]) bucket.spend(bytes);
   }
 
   private delayMs(direction: Direction): number {
     let longest = 0;
-    for (const bucket of this.operations[direction]) longest = Math.max(longest, bucket.delayMs());
-    for (const bucket of this.bytes[direction]) longest = Math.max(longest, bucket.delayMs());
+    for (const bucket of this.operations[direction]) longest = Math.max(longest, bucket.waitMs(tokensMin));
+    for (const bucket of this.bytes[direction]) longest = Math.max(longest, bucket.waitMs(tokensMin));
     return longest;
   }
 }

@@ -1,6 +1,6 @@
-/** Per-caller rate limiting with token buckets. */
+/** Limits the requests of each caller. */
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '#common';
+import { type Clock, RateLimiter } from '#common';
 import { upToEntries } from '#common/memory/cache-limit';
 
 export interface RateLimit {
@@ -9,36 +9,20 @@ export interface RateLimit {
   readonly burst: number;
 }
 
-interface Bucket {
-  tokens: number;
-  filledMs: number;
-}
+/** Counts a request and returns 0, or else returns the seconds that the caller must wait. */
+export type CallerLimit = (caller: string) => number;
 
-/** An evicted caller starts again with a full bucket. */
-const bucketsMax = 10_000;
+/** An evicted caller starts again with a full burst. */
+const callersMax = 10_000;
 
-export class RateLimiter {
-  private readonly limit: RateLimit;
-  private readonly clock: Clock;
-  private readonly buckets = new LRUCache<string, Bucket>(upToEntries(bucketsMax));
-
-  constructor(limit: RateLimit, clock: Clock) {
-    this.limit = limit;
-    this.clock = clock;
-  }
-
-  /** Returns the seconds to wait, or 0 if the request is allowed. */
-  take(caller: string): number {
-    const { perSecond, burst } = this.limit;
-    if (perSecond === 0) return 0;
-    const nowMs = this.clock.monotonicMs();
-    const bucket = this.buckets.get(caller) ?? { tokens: burst, filledMs: nowMs };
-    const filled = bucket.tokens + ((nowMs - bucket.filledMs) / 1000) * perSecond;
-    bucket.tokens = Math.min(burst, filled);
-    bucket.filledMs = nowMs;
-    this.buckets.set(caller, bucket);
-    if (bucket.tokens < 1) return Math.max(1, Math.ceil((1 - bucket.tokens) / perSecond));
-    bucket.tokens--;
-    return 0;
-  }
+export function limitCallers({ perSecond, burst }: RateLimit, clock: Clock): CallerLimit {
+  if (perSecond === 0) return () => 0;
+  const limiters = new LRUCache<string, RateLimiter>(upToEntries(callersMax));
+  return (caller) => {
+    const limiter = limiters.get(caller) ?? new RateLimiter(clock, perSecond, burst);
+    limiters.set(caller, limiter);
+    const waitMs = limiter.waitMs(1);
+    if (waitMs === 0) limiter.spend(1);
+    return Math.ceil(waitMs / 1000);
+  };
 }

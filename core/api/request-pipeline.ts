@@ -28,7 +28,7 @@ import {
   versionHeaders,
 } from './microversions.ts';
 import type { Policy, PolicyRules, PolicyTarget } from './policy.ts';
-import type { RateLimiter } from './rate-limit.ts';
+import type { CallerLimit } from './rate-limit.ts';
 import {
   addressOf,
   globalIdOf,
@@ -78,7 +78,7 @@ export interface ApiServerParts extends AuditParts {
   readonly durations: Histogram;
   readonly requests: Counter;
   readonly admission: Admission;
-  readonly rates: RateLimiter;
+  readonly rates: CallerLimit;
   readonly policies: Readonly<Record<string, PolicyRules>>;
   readonly bounds: PipelineBounds;
   /** The origin of links; defaults to the scheme and host of the request. */
@@ -258,7 +258,7 @@ export class RequestPipeline<C extends Caller> {
     // An in-process call was counted with the request that made it.
     if (isInProcessCall()) return;
     const who = caller === undefined ? addressOf(request) : `${caller.userId}/${caller.projectId}`;
-    const waitS = this.parts.rates.take(who);
+    const waitS = this.parts.rates(who);
     if (waitS > 0) throw commonFailure('rate-limited', { waitS });
   }
 

@@ -32,7 +32,7 @@ import {
   inProcessCalls,
 } from './in-process-calls.ts';
 import { type Policy, type PolicyRules, unknownRule } from './policy.ts';
-import { RateLimiter } from './rate-limit.ts';
+import { limitCallers } from './rate-limit.ts';
 import { type ApiServerParts, type ApiService, RequestPipeline } from './request-pipeline.ts';
 import type { Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, bodyCheckOf } from './schema.ts';
@@ -145,7 +145,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     clock: options.clock,
     log: options.log,
     admission: new Admission(bounds),
-    rates: new RateLimiter(
+    rates: limitCallers(
       { perSecond: settings.requestsPerSecondMax, burst: settings.requestsBurstMax },
       options.clock,
     ),

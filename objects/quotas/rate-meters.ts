@@ -1,9 +1,8 @@
 /**
- * The meters of rate limits, in a process's main thread. A meter is a leaky bucket: what is spent
- * raises its level, which falls at the limit's rate, and a spender waits until its own part has
+ * The meters of rate limits, in a process's main thread. A spender waits until its own part has
  * drained. While a meter is in use, what the other members spend raises it too.
  */
-import type { Clock } from '#common';
+import { type Clock, RateLimiter } from '#common';
 import type { AskPeers, RateLimit, Spending } from './quota-service.ts';
 
 /** So much of a limit can be spent at once. */
@@ -21,40 +20,29 @@ class Meter {
   readonly spent = { requests: 0, bytes: 0 };
   /** What the other members had spent when they last answered. */
   readonly peers = new Map<string, Spending & { readonly atMs: number }>();
-  private limit: RateLimit;
-  private requests = 0;
-  private bytes = 0;
-  private drainedMs: number;
+  private readonly requests: RateLimiter;
+  private readonly bytes: RateLimiter;
   isWatched = false;
 
-  constructor(limit: RateLimit, nowMs: number) {
-    this.limit = limit;
-    this.drainedMs = nowMs;
+  constructor(clock: Clock) {
+    this.requests = new RateLimiter(clock, Number.POSITIVE_INFINITY);
+    this.bytes = new RateLimiter(clock, Number.POSITIVE_INFINITY);
   }
 
-  drain(nowMs: number, limit = this.limit): void {
-    const seconds = (nowMs - this.drainedMs) / 1000;
-    // A lowered limit keeps the backlog's time, or what the old one allowed would block it.
-    const left = (level: number, rate: number | null, newRate: number | null) =>
-      rate === null || newRate === null
-        ? 0
-        : Math.max(0, level - rate * seconds) * Math.min(1, newRate / rate);
-    this.requests = left(this.requests, this.limit.requests, limit.requests);
-    this.bytes = left(this.bytes, this.limit.bytes, limit.bytes);
-    this.drainedMs = nowMs;
-    this.limit = limit;
+  follow({ requests, bytes }: RateLimit): void {
+    this.requests.setRate(requests ?? Number.POSITIVE_INFINITY);
+    this.bytes.setRate(bytes ?? Number.POSITIVE_INFINITY);
   }
 
   /** The time until the levels that `of` adds to are empty. */
   backlogMs(of: Spending): number {
-    const { requests, bytes } = this.limit;
-    const ofRequests = requests !== null && of.requests > 0 ? this.requests / requests : 0;
-    return 1000 * Math.max(ofRequests, bytes !== null && of.bytes > 0 ? this.bytes / bytes : 0);
+    const ofRequests = of.requests > 0 ? this.requests.waitMs() : 0;
+    return Math.max(ofRequests, of.bytes > 0 ? this.bytes.waitMs() : 0);
   }
 
   add({ requests, bytes }: Spending): void {
-    this.requests += requests;
-    this.bytes += bytes;
+    this.requests.spend(requests);
+    this.bytes.spend(bytes);
   }
 
   addPeer(member: string, { requests, bytes }: Spending, nowMs: number): void {
@@ -66,7 +54,6 @@ class Meter {
       requests: Math.max(0, requests - before.requests),
       bytes: Math.max(0, bytes - before.bytes),
     });
-    this.drain(nowMs);
   }
 }
 
@@ -86,8 +73,7 @@ export class RateMeters {
     amount: Spending,
     backlogMsMax: number | null,
   ): number | null {
-    const nowMs = this.clock.monotonicMs();
-    const meters = limits.map((limit) => this.meterOf(limit, nowMs));
+    const meters = limits.map((limit) => this.meterOf(limit));
     if (backlogMsMax !== null && meters.some((meter) => meter.backlogMs(both) > backlogMsMax))
       return null;
     for (const meter of meters) {
@@ -102,22 +88,19 @@ export class RateMeters {
     return this.meters.get(key)?.spent;
   }
 
-  private meterOf(limit: RateLimit, nowMs: number): Meter {
-    const meter = this.meters.get(limit.key) ?? this.create(limit, nowMs);
-    meter.drain(nowMs, limit);
+  private meterOf(limit: RateLimit): Meter {
+    const meter = this.meters.get(limit.key) ?? this.create(limit.key);
+    meter.follow(limit);
     if (!meter.isWatched) this.watch(limit.key, meter);
     return meter;
   }
 
-  private create(limit: RateLimit, nowMs: number): Meter {
+  private create(key: string): Meter {
     const { meters } = this;
     if (meters.size >= metersMax)
-      for (const [key, meter] of meters) {
-        meter.drain(nowMs);
-        if (meter.backlogMs(both) === 0) meters.delete(key);
-      }
-    const meter = new Meter(limit, nowMs);
-    meters.set(limit.key, meter);
+      for (const [old, meter] of meters) if (meter.backlogMs(both) === 0) meters.delete(old);
+    const meter = new Meter(this.clock);
+    meters.set(key, meter);
     return meter;
   }
 
@@ -135,7 +118,6 @@ export class RateMeters {
       });
     clock.after(askEveryMs, () => {
       meter.isWatched = false;
-      meter.drain(clock.monotonicMs());
       if (meter.backlogMs(both) > burstMs) this.watch(key, meter);
     });
   }

@@ -2,8 +2,10 @@
  * Rate limits, per process: container creation and deletion per account, and writes and listings
  * per container, by its size. A request is delayed, or rejected if the delay would be too long.
  */
+import { LRUCache } from 'lru-cache';
+import { RateLimiter } from '#common';
+import { upToEntries } from '#common/memory/cache-limit';
 import type { Reply } from '../../exchange.ts';
-import { VirtualClockLimiter } from '../accounts/virtual-clock-limiter.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { textReply } from '../refusal.ts';
 import {
@@ -16,6 +18,7 @@ import {
 
 const writes: ReadonlySet<string> = new Set(['PUT', 'DELETE', 'POST', 'COPY']);
 const blockedSleepMs = 1_000;
+const keysMax = 10_000;
 
 type Rates = readonly (readonly [size: number, rate: number])[];
 
@@ -38,11 +41,21 @@ export function createRateLimit(services: SwiftServices): SwiftStage | undefined
   const blocked = new Set(swift.rateBlocked);
   const { accountRateMax } = swift;
   if (accountRateMax === 0 && written.length + listed.length + blocked.size === 0) return undefined;
-  const book = new VirtualClockLimiter(clock, swift);
+  const limiters = new LRUCache<string, RateLimiter>(upToEntries(keysMax));
+  /** Returns the wait for a request. If that is too long, nothing is spent. */
+  const reserve = (key: string, rate: number): number | undefined => {
+    const limiter = limiters.get(key) ?? new RateLimiter(clock, rate);
+    limiters.set(key, limiter);
+    limiter.setRate(rate, rate * swift.rateBufferSeconds);
+    const waitMs = limiter.waitMs();
+    if (waitMs > swift.rateSleepMaxMs) return undefined;
+    limiter.spend(1);
+    return waitMs;
+  };
   const { threads } = services;
-  threads?.offer('swift rate', (key: string, rate: number) => book.take(key, rate));
+  threads?.offer('swift rate', reserve);
   const take = (key: string, rate: number) =>
-    threads?.call<number | undefined>(0, 'swift rate', [key, rate]) ?? book.take(key, rate);
+    threads?.call<number | undefined>(0, 'swift rate', [key, rate]) ?? reserve(key, rate);
 
   const rateOf = async (rates: Rates, request: SwiftRequest): Promise<number | undefined> => {
     const { account, container = '' } = request.path;

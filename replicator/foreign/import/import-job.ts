@@ -14,17 +14,7 @@
  *
  * The progress row is also the lease that selects one process for the job.
  */
-import {
-  type Gate,
-  isFailure,
-  isInFuture,
-  type JobTracker,
-  messageOf,
-  reportFailure,
-  reportSuccess,
-  trackJob,
-} from '#common';
-import { BandwidthLimiter } from '#common/shares/bandwidth-limiter';
+import { type Gate, isFailure, isInFuture, type JobTracker, messageOf, reportFailure, reportSuccess, trackJob, RateLimiter } from '#common';
 import {
   type Container,
   type ContainerName,
@@ -74,7 +64,7 @@ export class ImportJob {
   private readonly lease: RowLease<ImportProgress>;
   private container: Container;
   private progress: ImportProgress;
-  private pace: BandwidthLimiter;
+  private pace: RateLimiter;
 
   constructor(parts: JobParts, container: Container) {
     const { tables, clock, processId: holder } = parts.context;
@@ -138,8 +128,8 @@ export class ImportJob {
     return true;
   }
 
-  private newPace(): BandwidthLimiter {
-    return new BandwidthLimiter(
+  private newPace(): RateLimiter {
+    return new RateLimiter(
       this.parts.context.clock,
       configOf(this.container).bytesPerSecond || Infinity,
     );
@@ -154,7 +144,7 @@ export class ImportJob {
     const { progress, parts } = this;
     const { clock, log } = parts.context;
     const throttle = async (bytes: number) => {
-      await this.pace.wait(bytes, signal);
+      await this.pace.take(bytes, signal);
       progress.transferredBytes += bytes;
     };
     for (;;) {
