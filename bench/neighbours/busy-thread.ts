@@ -8,6 +8,7 @@ import { loads } from './loads.ts';
 
 export interface BusyJob {
   readonly session: S3Session;
+  readonly bucket: string;
   readonly load: string;
   readonly durationS: number;
 }
@@ -17,7 +18,7 @@ export interface BusyResult {
   readonly refused: number;
 }
 
-const { session, durationS, ...job }: BusyJob = workerData;
+const { session, bucket, durationS, ...job }: BusyJob = workerData;
 const load = loads.find(({ name }) => name === job.load);
 assert(parentPort !== null && load !== undefined, 'busy-thread.ts runs a load as a thread');
 const { send, concurrency, unitsEach } = load;
@@ -28,7 +29,7 @@ let [sent, refused] = [0, 0];
 async function lane(): Promise<void> {
   const client = new S3Client(session);
   while (sent < requestsMax && performance.now() - startMs < durationS * 1000)
-    await send(client, sent++).catch((error: unknown) => {
+    await send(client, bucket, sent++).catch((error: unknown) => {
       if (!isFailure(error, 'busy')) throw error;
       refused += 1;
     });

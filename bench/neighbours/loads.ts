@@ -13,15 +13,13 @@ export interface Load {
   /** It ends early after so many requests. */
   readonly requestsMax?: (durationS: number) => number;
   /** Sends request number `at`. */
-  readonly send: (client: S3Client, at: number) => Promise<unknown>;
+  readonly send: (client: S3Client, bucket: string, at: number) => Promise<unknown>;
 }
 
-export const busyBucket = 'busy';
 export const keyOf = (at: number): string => `stored/${String(at).padStart(8, '0')}`;
 export const smallBody = Buffer.alloc(4096, 'x');
 let largeBody: Buffer | undefined;
 
-const bucket = busyBucket;
 /** Storing a page takes longer than deleting it, and so most of the run. */
 const pagesFor = (durationS: number): number => Math.ceil(4 * durationS);
 
@@ -30,7 +28,7 @@ const smallPuts = (concurrency: number): Load => ({
   concurrency,
   unit: 'PUTs',
   unitsEach: 1,
-  send: (client, at) => client.put({ bucket, key: `small-${concurrency}/${at}` }, smallBody),
+  send: (client, bucket, at) => client.put({ bucket, key: `small-${concurrency}/${at}` }, smallBody),
 });
 
 export const loads: readonly Load[] = [
@@ -41,7 +39,7 @@ export const loads: readonly Load[] = [
     concurrency: 32,
     unit: 'MiB',
     unitsEach: 8,
-    send: (client, at) => {
+    send: (client, bucket, at) => {
       largeBody ??= randomBytes(8 * 1024 * 1024);
       return client.put({ bucket, key: `large/${at % 32}` }, largeBody);
     },
@@ -52,7 +50,7 @@ export const loads: readonly Load[] = [
     unit: 'listings',
     unitsEach: 1,
     objects: () => 1000,
-    send: (client) => client.call('GET', `${bucket}?list-type=2&prefix=stored`),
+    send: (client, bucket) => client.call('GET', `${bucket}?list-type=2&prefix=stored`),
   },
   {
     name: '16 DeleteObjects of 1,000 keys',
@@ -61,7 +59,7 @@ export const loads: readonly Load[] = [
     unitsEach: 1000,
     objects: (durationS) => pagesFor(durationS) * 1000,
     requestsMax: pagesFor,
-    send: (client, page) =>
+    send: (client, bucket, page) =>
       client.deleteMany(
         bucket,
         Array.from({ length: 1000 }, (_, at) => ({ key: keyOf(page * 1000 + at) })),

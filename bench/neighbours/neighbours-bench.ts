@@ -1,8 +1,9 @@
 /**
- * Measures what one project's load does to another's latency. For each load and store:
+ * Measures what one project's load does to another's latency, and what that project costs the load:
  *
- * 1. The quiet project sends a GET, a PUT and a listing in turn, with pauses, while it is alone.
- * 2. It goes on beside the load, until the load's last request has ended.
+ * 1. Each load runs before the quiet project has sent anything, since fair queuing lingers.
+ * 2. For each load, the quiet project sends a GET, a PUT and a listing, with pauses, on its own.
+ * 3. It goes on beside the load, until the load's last request has ended.
  */
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -18,7 +19,7 @@ import { S3Client, sendRequests } from '../scale/stores/s3-requests.ts';
 import type { S3Session } from '../session.ts';
 import { findProgram, startMinio } from '../transfers/stores.ts';
 import type { BusyJob, BusyResult } from './busy-thread.ts';
-import { busyBucket, keyOf, type Load, smallBody } from './loads.ts';
+import { keyOf, type Load, smallBody } from './loads.ts';
 
 export interface NeighbourOptions {
   readonly duration: number;
@@ -38,6 +39,7 @@ export interface NeighbourRow {
   readonly beside_ms: readonly number[];
   readonly quiet_503s: number;
   readonly busy_per_second: number;
+  readonly busy_alone_per_second: number;
   readonly busy_unit: string;
   readonly busy_503s: number;
 }
@@ -50,6 +52,8 @@ export interface Store {
 }
 
 const bucket = 'quiet';
+/** Each run of a load has its own bucket, so that both runs meet the same data. */
+const busyBuckets = { warmUp: 'warm-up', alone: 'alone', beside: 'beside' } as const;
 const quietObjects = 100;
 const pauseMs = 50;
 
@@ -69,15 +73,24 @@ export async function* benchNeighbours(
   running.defer(() => fs.rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
   log('starting the stores');
   const stores = await startStores({ ...options, folder }, running);
-  for (const store of stores) await prepare(store, Math.min(2000, 250 * options.duration));
-  for (const load of loads)
-    for (const store of stores) {
-      signal.throwIfAborted();
-      log(`measuring ${load.name} on ${store.name}`);
-      await fill(store.busy, busyBucket, load.objects?.(options.duration) ?? 0);
-      await settle({ location: { pids: [...store.pids] }, settleS: 1 });
-      yield await measureLoad(store, load, options.duration);
-    }
+  const { duration } = options;
+  const setUp = async (store: Store, load: Load, run: 'alone' | 'beside') => {
+    signal.throwIfAborted();
+    log(`measuring ${load.name} on ${store.name}${run === 'alone' ? ', alone' : ''}`);
+    await fill(store.busy, busyBuckets[run], load.objects?.(duration) ?? 0);
+    await settle({ location: { pids: [...store.pids] }, settleS: 1 });
+  };
+  const runs = loads.flatMap((load) => stores.map((store) => ({ load, store, alone: 0 })));
+  for (const store of stores) await prepareBusy(store, Math.min(10_000, 2500 * duration));
+  for (const run of runs) {
+    await setUp(run.store, run.load, 'alone');
+    run.alone = await measureAlone(run.store, run.load, duration);
+  }
+  for (const store of stores) await prepareQuiet(store, Math.min(2000, 250 * duration));
+  for (const { store, load, alone } of runs) {
+    await setUp(store, load, 'beside');
+    yield { ...(await measureBeside(store, load, duration)), busy_alone_per_second: alone };
+  }
 }
 
 async function startStores(options: NeighbourOptions, running: AsyncDisposableStack) {
@@ -122,10 +135,16 @@ async function startStores(options: NeighbourOptions, running: AsyncDisposableSt
   return [...stores, { name: 'MinIO', busy: session, quiet: session, pids: pids() }];
 }
 
-/** `warmUps` lets V8 compile the quiet project's requests. */
-export async function prepare({ busy, quiet }: Store, warmUps: number): Promise<void> {
-  const one = { count: 1, concurrency: 1 };
-  await sendRequests(busy, { ...one, send: (client) => client.createBucket(busyBucket) });
+const one = { count: 1, concurrency: 1 };
+
+/** `warmUps` lets V8 compile the requests. */
+export async function prepareBusy({ busy }: Store, warmUps: number): Promise<void> {
+  for (const name of Object.values(busyBuckets))
+    await sendRequests(busy, { ...one, send: (client) => client.createBucket(name) });
+  await fill(busy, busyBuckets.warmUp, warmUps);
+}
+
+export async function prepareQuiet({ quiet }: Store, warmUps: number): Promise<void> {
   await sendRequests(quiet, { ...one, send: (client) => client.createBucket(bucket) });
   await fill(quiet, bucket, quietObjects);
   for (const send of probes) await sendRequests(quiet, { count: warmUps, concurrency: 8, send });
@@ -138,17 +157,30 @@ const fill = (session: S3Session, name: string, count: number): Promise<void> =>
     send: (client, at) => client.put({ bucket: name, key: keyOf(at) }, smallBody),
   });
 
-export async function measureLoad(
+/** Returns the load's rate. */
+export async function measureAlone(store: Store, load: Load, durationS: number): Promise<number> {
+  const job = { session: store.busy, bucket: busyBuckets.alone, load: load.name, durationS };
+  await using thread = await startLoad(job);
+  const busy: BusyResult = (await once(thread, 'message'))[0];
+  return busy.perSecond;
+}
+
+async function startLoad(workerData: BusyJob): Promise<Worker> {
+  const thread = new Worker(new URL('./busy-thread.ts', import.meta.url), { workerData });
+  await once(thread, 'message');
+  return thread;
+}
+
+export async function measureBeside(
   store: Store,
   load: Load,
   durationS: number,
-): Promise<NeighbourRow> {
+): Promise<Omit<NeighbourRow, 'busy_alone_per_second'>> {
   const alone = await probe(store.quiet, sleep(durationS * 500));
-  const workerData: BusyJob = { session: store.busy, load: load.name, durationS };
-  const thread = new Worker(new URL('./busy-thread.ts', import.meta.url), { workerData });
-  await once(thread, 'message');
+  const job = { session: store.busy, bucket: busyBuckets.beside, load: load.name, durationS };
+  await using thread = await startLoad(job);
   const ending = once(thread, 'message');
-  const beside = await probe(store.quiet, ending).finally(() => thread.terminate());
+  const beside = await probe(store.quiet, ending);
   const busy: BusyResult = (await ending)[0];
   return {
     load: load.name,

@@ -21,8 +21,8 @@ Loads of the busy project, with so many requests at a time:
 ${loads.map(({ name }) => `  ${name}`).join('\n')}
 
 The quiet project sends a GET and a PUT of 4 KiB and a listing of 100 keys, each every 50 ms. The
-table has their median latencies as multiples of those just before the load. MinIO has one drive and
-one user.
+table has their median latencies as multiples of those just before the load, and the load's rate as a
+percentage of its rate without the quiet project. MinIO has one drive and one user.
 
 It needs curl, and MinIO unless --stores leaves it out:
   micromamba create --yes --prefix ./peers -c conda-forge minio-server
@@ -73,6 +73,7 @@ export function renderNeighbours(rows: readonly NeighbourRow[]): string {
     '503s',
     'alone ms',
     'busy rate',
+    '% of alone',
     'busy 503s',
   ];
   return renderTable(heads, rows.map(cellsOf));
@@ -85,5 +86,6 @@ const cellsOf = (row: NeighbourRow): string[] => [
   String(row.quiet_503s),
   row.alone_ms.map(renderFigure).join(' / '),
   `${renderFigure(row.busy_per_second)} ${row.busy_unit}/s`,
+  String(Math.round((100 * row.busy_per_second) / row.busy_alone_per_second)),
   String(row.busy_503s),
 ];

@@ -6,7 +6,7 @@ import {
   type TestKey,
 } from '../../proxy/s3/testing/s3-test-server.ts';
 import { loads } from './loads.ts';
-import { measureLoad, prepare } from './neighbours-bench.ts';
+import { measureAlone, measureBeside, prepareBusy, prepareQuiet } from './neighbours-bench.ts';
 import { renderNeighbours } from './neighbours-command.ts';
 
 test('a load runs beside the quiet project, and its row has every figure', async () => {
@@ -22,10 +22,12 @@ test('a load runs beside the quiet project, and its row has every figure', async
       region: 'us-east-1',
     }) as const;
   const store = { name: 'Pileus', busy: sessionFor(blueKey), quiet: sessionFor(redKey), pids: [] };
-  await prepare(store, 1);
+  await prepareBusy(store, 1);
+  await prepareQuiet(store, 1);
   for (const load of loads.slice(0, 1)) {
-    const row = await measureLoad(store, load, 0.2);
+    const alone = await measureAlone(store, load, 0.1);
+    const row = { ...(await measureBeside(store, load, 0.1)), busy_alone_per_second: alone };
     expect(row).toMatchObject({ quiet_503s: 0, busy_503s: 0 });
-    expect(renderNeighbours([row])).toMatch(/64 PUTs of 4 KiB\W+Pileus(\W+[\d.,]+){8} PUTs\/s/);
+    expect(renderNeighbours([row])).toMatch(/64 PUTs of 4 KiB\W+Pileus(\W+[\d.,]+){8} PUTs\/s\W+\d+\W+0/);
   }
 });
