@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { BodySource } from '#objects';
 import type { AccessTrace } from './access/decision.ts';
 import type { Arrival } from './admission/find-payer.ts';
-import type { BodyPace, Turn } from './admission/turn.ts';
+import type { BodyPace, Ticket } from './admission/ticket.ts';
 import type { Identity } from './authenticator.ts';
 import type { Deletion } from './request-log/blocks.ts';
 import type { Delegation } from './s3/context.ts';
@@ -46,15 +46,15 @@ export interface Exchange {
   readonly secure: boolean;
   /** Only on the requests of a task, which the process makes itself. */
   readonly delegation?: Delegation;
-  /** Waits for the request's first turn, or fails `busy`. A further call names a new sender. */
-  admit?(arrival: Arrival): Turn | Promise<Turn>;
+  /** Waits until the request may start, or fails `busy`. A further call names a new sender. */
+  admit?(arrival: Arrival): Ticket | Promise<Ticket>;
   /** Keeps the connection from being closed for room. False if the tenant has too many. */
   keepConnection?(tenant: string): boolean;
   /** Call it while a rate limit holds the request up, so that its client goes on waiting. */
   keepAlive?(): void;
   /** Set by Swift, and shared with subrequests. */
-  turn?: Turn | undefined;
-  /** How long the request has waited for its turns and rate limits. Absent if it has not. */
+  ticket?: Ticket | undefined;
+  /** How long the request has waited for its tenant's queue and rate limits. Absent if it has not. */
   queuedMs?: number;
   /** Set by Swift's dispatcher. Throws for a header that the route does not declare. */
   readonly checkHeader?: (name: string) => void;

@@ -20,7 +20,7 @@ import {
 } from '#common';
 import type { BodyFraming } from '#objects';
 import { objectFailure } from '#objects/failures';
-import type { BodyPace } from './admission/turn.ts';
+import type { BodyPace } from './admission/ticket.ts';
 import { ChunkFiller } from './chunk-filler.ts';
 import type { ExchangeBody } from './exchange.ts';
 

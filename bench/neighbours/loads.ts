@@ -28,7 +28,8 @@ const smallPuts = (concurrency: number): Load => ({
   concurrency,
   unit: 'PUTs',
   unitsEach: 1,
-  send: (client, bucket, at) => client.put({ bucket, key: `small-${concurrency}/${at}` }, smallBody),
+  send: (client, bucket, at) =>
+    client.put({ bucket, key: `small-${concurrency}/${at}` }, smallBody),
 });
 
 export const loads: readonly Load[] = [

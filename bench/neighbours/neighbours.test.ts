@@ -28,6 +28,8 @@ test('a load runs beside the quiet project, and its row has every figure', async
     const alone = await measureAlone(store, load, 0.1);
     const row = { ...(await measureBeside(store, load, 0.1)), busy_alone_per_second: alone };
     expect(row).toMatchObject({ quiet_503s: 0, busy_503s: 0 });
-    expect(renderNeighbours([row])).toMatch(/64 PUTs of 4 KiB\W+Pileus(\W+[\d.,]+){8} PUTs\/s\W+\d+\W+0/);
+    expect(renderNeighbours([row])).toMatch(
+      /64 PUTs of 4 KiB\W+Pileus(\W+[\d.,]+){8} PUTs\/s\W+\d+\W+0/,
+    );
   }
 });

@@ -103,8 +103,10 @@ export class QosLimits {
 
   private delayMs(direction: Direction): number {
     let longest = 0;
-    for (const bucket of this.operations[direction]) longest = Math.max(longest, bucket.waitMs(tokensMin));
-    for (const bucket of this.bytes[direction]) longest = Math.max(longest, bucket.waitMs(tokensMin));
+    for (const bucket of this.operations[direction])
+      longest = Math.max(longest, bucket.waitMs(tokensMin));
+    for (const bucket of this.bytes[direction])
+      longest = Math.max(longest, bucket.waitMs(tokensMin));
     return longest;
   }
 }

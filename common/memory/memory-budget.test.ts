@@ -165,7 +165,7 @@ function answer(memory: MemoryBudget, bytes: number, work = Promise.resolve()) {
   return built;
 }
 
-test('any number of small answers take turns in the workspace, even beside full transfers', async () => {
+test('any number of small answers pass the workspace, even beside full transfers', async () => {
   const { clock, memory, flood } = world();
   flood('blue', 30);
   const { promise, resolve } = Promise.withResolvers<void>();

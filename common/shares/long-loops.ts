@@ -4,7 +4,7 @@
  * length.
  *
  * The quantum grows with the time that other work took since the last one, so that the loops keep a
- * share of a busy thread. They run in order of arrival: loops that took turns would all end late,
+ * share of a busy thread. They run in order of arrival: interleaved loops would all end late,
  * and hold their items until then.
  */
 import type { Clock } from '../clock.ts';

@@ -36,7 +36,7 @@ describe('shares', () => {
 });
 
 describe('a fair gate', () => {
-  test('waiting tenants take turns', async () => {
+  test('waiting tenants alternate', async () => {
     const gate = new FairGate({ name: 'test', inFlightMax: 1, waitingMax: 10 });
     const order: string[] = [];
     await Promise.all(

@@ -2,7 +2,7 @@
 import { type CounterSeries, Counts, type Metrics } from '#common';
 
 export type RefusalReason = 'concurrency' | 'rate-limit';
-export type WaitReason = 'turn' | 'rate-limit';
+export type WaitReason = 'fair-queuing' | 'rate-limit';
 
 export interface AdmissionMeters {
   readonly waitedSeconds: Readonly<Record<WaitReason, CounterSeries>>;
@@ -12,11 +12,8 @@ export interface AdmissionMeters {
 // Both dialects may share one registry, which takes each name once.
 const declared = new WeakMap<Metrics, AdmissionMeters>();
 
-export function admissionMetersOn(registry: Metrics): AdmissionMeters {
-  const meters = declared.get(registry) ?? declare(registry);
-  declared.set(registry, meters);
-  return meters;
-}
+export const admissionMetersOn = (registry: Metrics): AdmissionMeters =>
+  declared.getOrInsertComputed(registry, declare);
 
 function declare(registry: Metrics): AdmissionMeters {
   const counter = (name: string, help: string) => {
@@ -25,14 +22,14 @@ function declare(registry: Metrics): AdmissionMeters {
   };
   const waited = counter(
     'pileus_proxy_queued_seconds_total',
-    'Time that S3 and Swift requests have waited for their turn or for a rate limit',
+    "Time that S3 and Swift requests have waited in their project's queue or for a rate limit",
   );
   const refused = counter(
     'pileus_proxy_refused_total',
     'S3 and Swift requests that got 503 because too many were in progress, or for a rate limit',
   );
   return {
-    waitedSeconds: { turn: waited('turn'), 'rate-limit': waited('rate-limit') },
+    waitedSeconds: { 'fair-queuing': waited('fair-queuing'), 'rate-limit': waited('rate-limit') },
     refused: { concurrency: refused('concurrency'), 'rate-limit': refused('rate-limit') },
   };
 }

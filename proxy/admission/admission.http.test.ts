@@ -1,5 +1,5 @@
 // @covers proxy
-/** Both APIs take turns and obey rate limits. */
+/** Both APIs bound their requests and obey rate limits. */
 import { createHmac, hash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';

@@ -1,4 +1,4 @@
-/** Turns and rate limits, on a virtual clock. A round is one turn of the event loop. */
+/** Fair queuing and rate limits, on a virtual clock. A round is one turn of the event loop. */
 
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -16,8 +16,7 @@ import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
 import { type Exchange, singleChunk } from '../exchange.ts';
 import { proxySettings } from '../settings.ts';
 import { createAdmission } from './admission.ts';
-import { costs } from './costs.ts';
-import { RequestTurn } from './request-turn.ts';
+import { RequestTicket } from './request-ticket.ts';
 
 const mib = 1024 * 1024;
 
@@ -37,16 +36,19 @@ async function createWorld() {
     await objects.containers.create({ account: 'busy', name, globalName: true });
   const payerOf = async (caller: string | undefined, bucket = '') =>
     await admission.payers.find({ caller, bucket, hasKey: true });
-  const turnOf = async (caller: string | undefined, bucket = '') => {
+  const ticketOf = async (caller: string | undefined, bucket = '') => {
     const exchange: Pick<Exchange, 'queuedMs' | 'trace'> = {};
-    return { exchange, turn: new RequestTurn(admission, exchange, await payerOf(caller, bucket)) };
+    return {
+      exchange,
+      ticket: new RequestTicket(admission, exchange, await payerOf(caller, bucket)),
+    };
   };
-  /** Starts requests that keep their turns, and returns those that have started. */
-  const flood = async (caller: string, count: number, cost: number = costs.write) => {
-    const started: RequestTurn[] = [];
-    const turns = await Promise.all(Array.from({ length: count }, () => turnOf(caller)));
-    for (const { turn } of turns)
-      void Promise.resolve(turn.begin(cost, 0)).then(() => started.push(turn));
+  /** Starts requests that keep their slots, and returns those that have started. */
+  const flood = async (caller: string | undefined, count: number, bytes = 0) => {
+    const started: RequestTicket[] = [];
+    const tickets = await Promise.all(Array.from({ length: count }, () => ticketOf(caller)));
+    for (const { ticket } of tickets)
+      void Promise.resolve(ticket.begin(bytes)).then(() => started.push(ticket));
     return started;
   };
   const rounds = async (count: number) => {
@@ -58,9 +60,9 @@ async function createWorld() {
     await rounds(2);
   };
   const visit = async (caller: string) => {
-    const { turn } = await turnOf(caller);
-    const waiting = turn.begin(costs.read, 0);
-    turn.pause();
+    const { ticket } = await ticketOf(caller);
+    const waiting = ticket.begin();
+    ticket.pause();
     return waiting;
   };
   const limit = async (rates: Partial<Rates>, bucket?: string) => {
@@ -74,7 +76,7 @@ async function createWorld() {
     clock,
     objects,
     payerOf,
-    turnOf,
+    ticketOf,
     flood,
     rounds,
     pass,
@@ -95,69 +97,69 @@ test('a tenant never waits while it is alone, also after another has left', asyn
   expect(second.length).toBe(1000);
 });
 
-test('beside another tenant a flood has little work running, and the other does not wait', async () => {
+test.each([
+  ['small writes start together', 4096, 48],
+  ['large chunks start four at a time', mib, 4],
+])('beside another tenant %s, and the other does not wait', async (_, bytes, running) => {
   const { flood, rounds, visit } = await createWorld();
   await visit('quiet');
-  const started = await flood('busy', 1000);
-  await rounds(1);
-  expect(started.length).toBeLessThan(20);
-  await rounds(100);
-  const running = started.length;
-  expect(running).toBeLessThan(100);
+  const started = await flood('busy', 1000, bytes);
+  await rounds(10);
+  expect(started.length).toBe(running);
   expect(await Promise.race([visit('quiet'), nextRound('waited')])).toBeUndefined();
-  for (const turn of started) turn.pause();
-  await rounds(100);
+  for (const ticket of started) ticket.pause();
+  await rounds(2);
   expect(started.length).toBe(2 * running);
 });
 
-test('tenants get equal work, whatever their connections and the size of their requests', async () => {
-  const { turnOf, rounds } = await createWorld();
-  const work = { many: 0, few: 0 };
+test('busy tenants get equal shares, whatever their connections', async () => {
+  const { ticketOf, rounds } = await createWorld();
+  const served = { many: 0, few: 0 };
   let isOver = false;
-  const client = async (tenant: 'many' | 'few', cost: number) => {
+  const client = async (tenant: 'many' | 'few') => {
     while (!isOver) {
-      const { turn } = await turnOf(tenant);
-      await turn.begin(cost, 0);
-      work[tenant] += cost;
+      const { ticket } = await ticketOf(tenant);
+      await ticket.begin();
+      served[tenant] += 1;
       await nextRound();
-      turn.pause();
+      ticket.pause();
     }
   };
   const clients = [
-    ...Array.from({ length: 20 }, () => client('few', costs.read)),
-    ...Array.from({ length: 200 }, () => client('many', costs.listing)),
+    ...Array.from({ length: 60 }, () => client('few')),
+    ...Array.from({ length: 300 }, () => client('many')),
   ];
   await rounds(20);
-  Object.assign(work, { many: 0, few: 0 });
-  await rounds(500);
+  Object.assign(served, { many: 0, few: 0 });
+  await rounds(200);
   isOver = true;
-  expect(work.many / work.few).toBeCloseTo(1, 1);
+  expect(served.many / served.few).toBeCloseTo(1, 1);
   await Promise.all(clients);
 });
 
 test('stuck requests do not hold up their tenant, and the wait is reported', async () => {
-  const { flood, rounds, pass, visit, turnOf } = await createWorld();
+  const { flood, rounds, pass, visit, ticketOf } = await createWorld();
   await visit('quiet');
-  await flood('busy', 1, 100_000);
-  const { turn, exchange } = await turnOf('busy');
-  const waiting = turn.begin(costs.read, 0);
-  await rounds(500);
+  await flood('busy', 48);
+  const { ticket, exchange } = await ticketOf('busy');
+  const waiting = ticket.begin();
+  await rounds(10);
   for (const _ of [1, 2]) await pass(50);
   await waiting;
   expect(exchange.queuedMs).toBe(100);
 });
 
-test('a download holds no turn while its client is waited for', async () => {
-  const { rounds, visit, turnOf } = await createWorld();
+test('a download holds no slot while its client is waited for', async () => {
+  const { rounds, visit, ticketOf } = await createWorld();
   await visit('quiet');
   async function* chunks() {
     for (;;) yield Buffer.allocUnsafe(mib);
   }
-  // The clock stands still, so a turn that was kept would stop the later downloads for good.
+  // The clock stands still, so a slot that was kept would stop the later downloads for good.
   for (let at = 0; at < 20; at++) {
-    const { turn } = await turnOf('busy');
-    await turn.begin(costs.read, 0);
-    const { body } = await turn.end({ status: 200, headers: {}, body: chunks() }, true);
+    const { ticket } = await ticketOf('busy');
+    await ticket.begin();
+    const { body } = await ticket.end({ status: 200, headers: {}, body: chunks() }, true);
     const reader = (body as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
     for (const _ of [1, 2, 3]) await reader.next();
   }
@@ -166,7 +168,7 @@ test('a download holds no turn while its client is waited for', async () => {
 });
 
 test.each([true, false])('parts wait for one another, and all run (alone: %s)', async (isAlone) => {
-  const { turnOf, visit } = await createWorld();
+  const { ticketOf, visit } = await createWorld();
   if (!isAlone) await visit('quiet');
   let [running, most, done] = [0, 0, 0];
   const work = async () => {
@@ -175,9 +177,9 @@ test.each([true, false])('parts wait for one another, and all run (alone: %s)', 
     [running, done] = [running - 1, done + 1];
   };
   const request = async () => {
-    const { turn } = await turnOf('busy');
-    await turn.begin(costs.listing, 0);
-    await Promise.all(Array.from({ length: 32 }, () => turn.part(costs.write, work)));
+    const { ticket } = await ticketOf('busy');
+    await ticket.begin();
+    await Promise.all(Array.from({ length: 32 }, () => ticket.part(work)));
   };
   await Promise.all(Array.from({ length: 50 }, request));
   expect(done).toBe(1600);
@@ -198,22 +200,22 @@ test('anonymous clients are a tenant for each bucket that exists', async () => {
   expect((await payerOf('quiet', 'site')).tenant).toBe('quiet');
 });
 
-test('requests to no bucket take turns, and leave a project alone', async () => {
-  const { flood, rounds, turnOf } = await createWorld();
-  const { turn } = await turnOf(undefined, 'invented');
-  await turn.begin(costs.listing, 0);
-  expect(turn.begin(costs.read, 0)).toBeInstanceOf(Promise);
+test('requests to no bucket are queued, and leave a project alone', async () => {
+  const { flood, rounds, ticketOf } = await createWorld();
+  const { ticket } = await ticketOf(undefined, 'invented');
+  await flood(undefined, 48);
+  expect(ticket.begin()).toBeInstanceOf(Promise);
   const started = await flood('busy', 1000);
   await rounds(1);
   expect(started.length).toBe(1000);
 });
 
 test('a download under a low limit arrives whole, in pieces that do not wait long', async () => {
-  const { clock, limit, turnOf, pass } = await createWorld();
+  const { clock, limit, ticketOf, pass } = await createWorld();
   await limit({ bytes: 32 * 1024 });
   const content = seededRandom(3).bytes(100_000);
-  const { turn } = await turnOf('busy');
-  const { body } = await turn.end({ status: 200, headers: {}, body: singleChunk(content) }, true);
+  const { ticket } = await ticketOf('busy');
+  const { body } = await ticket.end({ status: 200, headers: {}, body: singleChunk(content) }, true);
   const pieces: Buffer[] = [];
   const timesMs: number[] = [];
   const reading = (async () => {
@@ -229,14 +231,14 @@ test('a download under a low limit arrives whole, in pieces that do not wait lon
 });
 
 test('requests wait for a limit, and are refused far beyond it', async () => {
-  const { meters, limit, turnOf, pass } = await createWorld();
+  const { meters, limit, ticketOf, pass } = await createWorld();
   await limit({ requests: 10 });
   let started = 0;
   for (let at = 0; at < 201; at++)
-    void (await turnOf('busy')).turn.begin(1, 0)?.then(() => started++);
+    void (await ticketOf('busy')).ticket.begin()?.then(() => started++);
   await pass(0);
   expect(started).toBe(10);
-  await expect((await turnOf('busy')).turn.begin(1, 0)).rejects.toThrow(
+  await expect((await ticketOf('busy')).ticket.begin()).rejects.toThrow(
     withCode('too-many-waiting'),
   );
   await pass(5_001);
@@ -246,24 +248,24 @@ test('requests wait for a limit, and are refused far beyond it', async () => {
 });
 
 test("a bucket's limit of bytes applies to a running transfer, and to no other bucket", async () => {
-  const { limit, turnOf, pass } = await createWorld();
-  const [limited, free] = [await turnOf('busy', 'site'), await turnOf('busy', 'other')];
+  const { limit, ticketOf, pass } = await createWorld();
+  const [limited, free] = [await ticketOf('busy', 'site'), await ticketOf('busy', 'other')];
   await limit({ bytes: mib }, 'site');
-  await free.turn.received(100 * mib);
-  const receiving = limited.turn.received(4 * mib);
+  await free.ticket.received(100 * mib);
+  const receiving = limited.ticket.received(4 * mib);
   await pass(3_000);
   await receiving;
   expect([limited.exchange.queuedMs, free.exchange.queuedMs]).toEqual([3_000, undefined]);
 });
 
 test("anonymous requests count against the bucket's project, unless they are denied", async () => {
-  const { limit, turnOf, pass } = await createWorld();
+  const { limit, ticketOf, pass } = await createWorld();
   await limit({ requests: 1 });
   const request = async (status: number) => {
-    const { turn, exchange } = await turnOf(undefined, 'site');
-    await turn.begin(costs.read, 0);
+    const { ticket, exchange } = await ticketOf(undefined, 'site');
+    await ticket.begin();
     if (status === 200) exchange.trace = { isAllowed: true };
-    await turn.end({ status, headers: {} }, true);
+    await ticket.end({ status, headers: {} }, true);
     return exchange.queuedMs;
   };
   for (let at = 0; at < 50; at++) await request(403);

@@ -5,13 +5,13 @@ import type { ObjectService, QuotaService } from '#objects';
 import { type AdmissionMeters, admissionMetersOn } from './admission-meters.ts';
 import { Contention, type ContentionParts } from './contention.ts';
 import { Payers } from './find-payer.ts';
-import { Scheduler } from './scheduler.ts';
+import { TenantQueues } from './tenant-queues.ts';
 
 export interface Admission {
   readonly clock: Clock;
   readonly payers: Pick<Payers, 'find'>;
   readonly contention: Contention;
-  readonly scheduler: Scheduler;
+  readonly queues: TenantQueues;
   /** Bounds the running parts of all requests that fan out, also of a tenant that is alone. */
   readonly parts: FairGate;
   readonly quotas: Pick<QuotaService, 'spend'>;
@@ -30,7 +30,7 @@ export function createAdmission(
     clock,
     payers: new Payers(objects, log),
     contention: new Contention(parts),
-    scheduler: new Scheduler(clock),
+    queues: new TenantQueues(clock),
     // The requests in flight bound the waiting parts.
     parts: new FairGate({
       name: 'parts of requests',

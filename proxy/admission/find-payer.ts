@@ -1,4 +1,4 @@
-/** Finds whose turns a request takes, and the rate limits that it counts against. */
+/** Finds the tenant of a request, and the rate limits that the request counts against. */
 import { isFailure, type Logger, messageOf } from '#common';
 import {
   type Account,
@@ -23,7 +23,7 @@ export interface Payer {
   readonly tenant: string;
   /** The caller is not of the bucket's project, and must not use up its limits by being refused. */
   readonly isStranger: boolean;
-  /** The present ones, so that a change applies to running transfers. */
+  /** The current limits, so that a change applies to running transfers. */
   limits(): readonly RateLimit[];
 }
 

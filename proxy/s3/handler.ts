@@ -12,7 +12,7 @@ import { type Clock, type Logger, type Metrics, type Random, randomHex } from '#
 import type { AuditSink } from '#common/audit/audit-record';
 import type { BodySource, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
-import { freeTurn } from '../admission/turn.ts';
+import { freeTicket } from '../admission/ticket.ts';
 import type { Authenticator } from '../authenticator.ts';
 import { type Exchange, type Handler, singleChunk } from '../exchange.ts';
 import { SiteOrigins } from '../sites/site-origins.ts';
@@ -323,13 +323,13 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
     bucket: admin ? '' : address.bucket,
     hasKey: address.key !== '',
   };
-  const admitted = exchange.admit?.(arrival) ?? freeTurn;
-  const turn = admitted instanceof Promise ? await admitted : admitted;
+  const admitted = exchange.admit?.(arrival) ?? freeTicket;
+  const ticket = admitted instanceof Promise ? await admitted : admitted;
   const operation =
     admin ?? (isControl ? controlOperation(method, address) : operationOf(head, address, query));
   serving.progress.trace.operation = operation.name;
   const { bucket, key } = address;
-  const claims = { head, query, bucket, key, caller, payload, signature, turn };
+  const claims = { head, query, bucket, key, caller, payload, signature, ticket };
   const request = requestOf(exchange, serving, claims, form?.wire);
   serving.progress.request = request;
   return await operation.run(request, serving.services);
@@ -342,10 +342,10 @@ async function serveDelegated(exchange: Exchange, serving: Serving, delegation: 
   exchange.account = caller.account;
   Object.assign(progress.trace, { caller, operation, bucket, object: key });
   const arrival = { caller: caller.account, account: caller.account, bucket, hasKey: key !== '' };
-  const turn = (await exchange.admit?.(arrival)) ?? freeTurn;
+  const ticket = (await exchange.admit?.(arrival)) ?? freeTicket;
   const head = readHead(exchange.method, exchange.url, exchange.rawHeaders);
   const unsigned = { payload: { kind: 'unsigned' }, signature: undefined } as const;
-  const claims = { head, query, bucket, key, caller, turn, ...unsigned };
+  const claims = { head, query, bucket, key, caller, ticket, ...unsigned };
   progress.address = address;
   progress.request = requestOf(exchange, serving, claims);
   return await run(progress.request, serving.services);
@@ -388,7 +388,7 @@ async function readForm(head: RequestHead, exchange: Exchange) {
 
 type Claims = Pick<
   S3Request,
-  'head' | 'query' | 'bucket' | 'key' | 'caller' | 'payload' | 'signature' | 'turn'
+  'head' | 'query' | 'bucket' | 'key' | 'caller' | 'payload' | 'signature' | 'ticket'
 >;
 
 function requestOf(
@@ -398,7 +398,7 @@ function requestOf(
   wire: BodySource = exchange.body,
 ): S3Request {
   const { requestId, hostId, nowMs, services, progress } = serving;
-  const { head, query, bucket, key, caller, payload, signature, turn } = claims;
+  const { head, query, bucket, key, caller, payload, signature, ticket } = claims;
   // Without a spread, V8 builds the request in one step, and copies it quickly for the handler.
   return {
     head,
@@ -408,7 +408,7 @@ function requestOf(
     caller,
     payload,
     signature,
-    turn,
+    ticket,
     nowMs,
     clock: services.clock,
     requestId,
@@ -437,8 +437,8 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
   serving.progress.trace.operation = 'Website';
   serving.progress.bucket = site;
   serving.progress.isSite = true;
-  const turn =
-    (await exchange.admit?.({ caller: undefined, bucket: site, hasKey: true })) ?? freeTurn;
+  const ticket =
+    (await exchange.admit?.({ caller: undefined, bucket: site, hasKey: true })) ?? freeTicket;
   const key = checkedKey(decodePercent(head.path.slice(base.length + 1)));
   serving.progress.trace.bucket = site;
   serving.progress.trace.object = key;
@@ -453,7 +453,14 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
     payload: { kind: 'unsigned' },
     signature: undefined,
   } as const;
-  const claims = { head, query: new Map<string, string>(), bucket: site, key, turn, ...anonymous };
+  const claims = {
+    head,
+    query: new Map<string, string>(),
+    bucket: site,
+    key,
+    ticket,
+    ...anonymous,
+  };
   return await website.run(requestOf(exchange, serving, claims), serving.services);
 }
 

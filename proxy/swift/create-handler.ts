@@ -140,7 +140,7 @@ function createServe(services: SwiftServices): Handler {
       bucket: path.container ?? '',
       hasKey: path.object !== undefined,
     });
-    exchange.turn = admitted instanceof Promise ? await admitted : admitted;
+    exchange.ticket = admitted instanceof Promise ? await admitted : admitted;
     if (!isOwner(caller, path.account)) await loadAccountRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });
   };

@@ -9,7 +9,7 @@ import type {
   StoredObject,
 } from '#objects';
 import type { AccessRules, Caller } from '../access/caller.ts';
-import { freeTurn, type Turn } from '../admission/turn.ts';
+import { freeTicket, type Ticket } from '../admission/ticket.ts';
 import type { Authenticator } from '../authenticator.ts';
 import type { Exchange, Reply } from '../exchange.ts';
 import type { ProxySettings } from '../settings.ts';
@@ -96,7 +96,7 @@ export function isContainerRequest(request: SwiftRequest): request is ContainerR
   return request.path.container !== undefined && request.path.object === undefined;
 }
 
-export const turnOf = ({ exchange }: SwiftRequest): Turn => exchange.turn ?? freeTurn;
+export const ticketOf = ({ exchange }: SwiftRequest): Ticket => exchange.ticket ?? freeTicket;
 
 /** The first value of a header as bytes; lists (only set-cookie in Node) do not occur. */
 export function headerOf(exchange: Exchange, name: string): string | undefined {

@@ -359,11 +359,11 @@ groups:
           runbook: docs/operator/requests.md#watch-the-load
 
       - alert: PileusRequestsQueued
-        expr: rate(pileus_proxy_queued_seconds_total{reason="turn"}[5m]) > 100
+        expr: rate(pileus_proxy_queued_seconds_total{reason="fair-queuing"}[5m]) > 100
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'On average {{ $value | humanize }} requests wait for their turn on {{ $labels.instance }}'
+          summary: 'On average {{ $value | humanize }} requests are queued on {{ $labels.instance }}'
           description: 'Find the busy project with `pileus top`, and limit it or add machines.'
           runbook: docs/operator/quotas.md#rate-limits
 

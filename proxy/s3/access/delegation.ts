@@ -13,7 +13,7 @@ import type { Container, Fields } from '#objects';
 import type { Action } from '../../access/action-table.ts';
 import { isOwner } from '../../access/caller.ts';
 import { isAllowed } from '../../access/enforce.ts';
-import { freeTurn } from '../../admission/turn.ts';
+import { freeTicket } from '../../admission/ticket.ts';
 import { accountOf, type Identity, memberOf } from '../../authenticator.ts';
 import type { Accounts } from '../iam/accounts.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -154,7 +154,7 @@ export function backgroundRequest(identity: Identity | undefined, clock: Clock):
     requestId: '',
     hostId: '',
     trace: { operation: 'Background' },
-    turn: freeTurn,
+    ticket: freeTicket,
     dayMs: 86_400_000,
     wire: Readable.from([]),
   };

@@ -11,7 +11,6 @@ import type { Header } from 'tar-stream';
 import { isFailure, Pacer } from '#common';
 import { headerOfText } from '#common/http/header-text';
 import type { StagedBody } from '#objects';
-import { costOfBytes, costs } from '../../admission/costs.ts';
 import { guessContentType } from '../../content-types.ts';
 import { singleChunk } from '../../exchange.ts';
 import { openBody } from '../body/open-body.ts';
@@ -95,7 +94,7 @@ class Extraction {
 
   async store(archive: StagedBody, putObject: Operation): Promise<void> {
     const running = new Map<string | undefined, Promise<void>>();
-    const { turn } = this.request;
+    const { ticket } = this.request;
     const errors: unknown[] = [];
     const write = (header: Header, wire: AsyncIterable<Buffer>) =>
       this.forEntry(header, async ({ request, container }) => {
@@ -111,13 +110,13 @@ class Extraction {
         if (running.size >= inFlightMax) await Promise.race(running.values());
         if (errors.length > 0) break;
         if ((header.size ?? 0) > bufferedBytesMax) {
-          await turn.next(costs.write);
-          await write(header, turn.paced(body));
+          await ticket.next();
+          await write(header, ticket.paced(body));
           continue;
         }
         const bytes = await buffer(body);
-        const written = turn
-          .part(costs.write + costOfBytes(bytes.length), () => write(header, singleChunk(bytes)))
+        const written = ticket
+          .part(() => write(header, singleChunk(bytes)), bytes.length)
           .catch((error: unknown) => void errors.push(error))
           .finally(() => running.delete(path));
         running.set(path, written);

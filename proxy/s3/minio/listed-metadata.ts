@@ -9,7 +9,6 @@ import {
   type Page,
   tagsField,
 } from '#objects';
-import { costs } from '../../admission/costs.ts';
 import type { S3Services } from '../context.ts';
 import type { Listed } from '../dispatch/targets.ts';
 import type { S3Request } from '../request/request.ts';
@@ -50,7 +49,7 @@ export async function withMetadata<Entry extends ObjectListEntry>(
     const choice = isOfVersions && versionId !== undefined ? { versionId } : {};
     let info: ObjectInfo;
     try {
-      info = await request.turn.part(costs.read, () =>
+      info = await request.ticket.part(() =>
         objects.objects.head({ container, name: key }, choice),
       );
     } catch (error) {

@@ -3,7 +3,7 @@
 import type { Clock } from '#common';
 import type { BodySource, Container } from '#objects';
 import type { Caller as AccessCaller } from '../../access/caller.ts';
-import type { Turn } from '../../admission/turn.ts';
+import type { Ticket } from '../../admission/ticket.ts';
 import type { Identity } from '../../authenticator.ts';
 import type { Reply, Trace } from '../../exchange.ts';
 import type { PayloadPlan } from '../body/payload.ts';
@@ -45,7 +45,7 @@ export interface S3Request extends Pick<AccessCaller, 'rules' | 'accountStates'>
   /** The response's `x-amz-id-2`. */
   readonly hostId: string;
   readonly trace: RequestTrace;
-  readonly turn: Turn;
+  readonly ticket: Ticket;
   /** The setting of that name. */
   readonly followsMinio?: boolean;
   /** How long a day of lifecycle rules lasts. */

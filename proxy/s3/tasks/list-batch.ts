@@ -34,7 +34,6 @@ function withoutMissing({ source, send }: Listing, items: TaskItem[]): Promise<T
       if (item.versionId === undefined && !(await findInfo(acting.services, source, item.key)))
         missing.add(item);
     });
-    acting.request.turn.listed(items.length);
     return items.filter((item) => !missing.has(item));
   });
 }
@@ -45,7 +44,6 @@ function listFolder({ task: { cursor }, source, send }: Listing, prefix: string)
     acting.need('s3:ListBucket', source);
     const range = { prefix, limit, ...(cursor.key !== undefined && { marker: cursor.key }) };
     const { entries, more } = await acting.services.objects.containers.list(source, range);
-    acting.request.turn.listed(entries.length);
     const items = entries.flatMap(({ name }) => (name === undefined ? [] : { key: name }));
     return { items, cursor: after(cursor, more && items.at(-1)) };
   });
@@ -62,7 +60,6 @@ async function listContents({ task: { cursor }, source, send }: Listing): Promis
         ...range,
         ...(within !== undefined && { versionMarker: within }),
       });
-      acting.request.turn.listed(page.entries.length);
       const versions = page.entries.flatMap((one) => (one.name === undefined ? [] : one));
       const last = page.more && versions.at(-1);
       return {

@@ -47,7 +47,7 @@ export interface TaskRequest {
   readonly isGranted?: boolean;
 }
 
-/** A request that has its turn. */
+/** A request that has been admitted. */
 export class Acting {
   readonly request: S3Request;
   readonly services: DispatchServices;

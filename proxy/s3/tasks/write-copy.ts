@@ -85,9 +85,9 @@ async function open({ page, info }: Copying): Promise<StoredObject> {
 async function storeAgain(copying: Copying, { system, manifest }: References) {
   const { page, acting, info } = copying;
   const stored = await open(copying);
-  const { turn } = acting.request;
+  const { ticket } = acting.request;
   return await store(copying, {
-    body: manifest ?? stored.inline ?? turn.paced(stored.read(0, info.size)),
+    body: manifest ?? stored.inline ?? ticket.paced(stored.read(0, info.size)),
     length: manifest?.length ?? info.size,
     ...(manifest === undefined && { copyOf: { object: stored } }),
     kind: info.kind === 'multipart' ? 'plain' : info.kind,
@@ -124,7 +124,7 @@ async function storeAssembled(copying: Copying): Promise<PutOutcome> {
   return await store(
     { ...copying, info: described },
     {
-      body: acting.request.turn.paced(read(0, size)),
+      body: acting.request.ticket.paced(read(0, size)),
       length: size,
       system: Object.fromEntries(system),
     },

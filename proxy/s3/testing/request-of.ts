@@ -1,7 +1,7 @@
 /** An S3 request for tests that need no server. */
 import { Readable } from 'node:stream';
 import { VirtualClock } from '#common';
-import { freeTurn } from '../../admission/turn.ts';
+import { freeTicket } from '../../admission/ticket.ts';
 import type { S3Request } from '../request/request.ts';
 
 export function requestOf(
@@ -25,7 +25,7 @@ export function requestOf(
     requestId: 'r',
     hostId: 'h',
     trace: { operation: 'PutObject' },
-    turn: freeTurn,
+    ticket: freeTicket,
     dayMs: 86_400_000,
     wire: Readable.from([]),
     ...fields,

@@ -19,7 +19,6 @@ import {
   type Operation,
   type OperationServices,
   type SwiftRequest,
-  turnOf,
 } from '../swift-request.ts';
 import { fromHeader, timestamp, titleCase, toHeader } from '../text.ts';
 import { deletedField, queueAccountForReaping } from './account-reaper.ts';
@@ -87,7 +86,6 @@ export const getAccount: Operation<SwiftRequest> = async (request, services) => 
   const read = async (limit: number, marker: string | undefined) => {
     const part = { ...range, usage, limit, ...(marker === undefined ? {} : { marker }) };
     const page = await services.objects.accounts.listContainers(path.account, part);
-    turnOf(request).listed(page.entries.length);
     return byName(page);
   };
   const style = containerStyle(format, path.account);

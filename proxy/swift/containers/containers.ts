@@ -25,7 +25,6 @@ import {
   headerOf,
   type Operation,
   type OperationServices,
-  turnOf,
 } from '../swift-request.ts';
 import { httpDate, timestamp } from '../text.ts';
 import { applyFields, bindAcls, writeFields } from './container-fields.ts';
@@ -93,7 +92,6 @@ export const getContainer: Operation<ContainerRequest, Container> = async (
   const read = async (limit: number, marker: string | undefined) => {
     const part = { ...range, limit, ...(marker === undefined ? {} : { marker }) };
     const page = await listed(request, services, container, part);
-    turnOf(request).listed(page.entries.length);
     return byName(page);
   };
   const style = objectStyle(format, container);

@@ -11,7 +11,7 @@ import {
 import type { Reply } from '../../exchange.ts';
 import { deleteMarkerType, isVersionId } from '../objects/version-id.ts';
 import { htmlHeaders, refusal } from '../refusal.ts';
-import { type ContainerRequest, type OperationServices, turnOf } from '../swift-request.ts';
+import type { ContainerRequest, OperationServices } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
 import { jsonFrame, type ListingRange, negotiateType } from './listing.ts';
 import { pagedListing } from './paged-listing.ts';
@@ -46,7 +46,6 @@ export async function versionsReply(
   const read = async (limit: number, after: Partial<VersionRange> | undefined) => {
     const part = { ...range, versionMarker, ...after, limit };
     const entries = await readEntries(services, container, part);
-    turnOf(request).listed(entries.length);
     const last = entries[limit - 1];
     const next = last && {
       marker: nameOf(last),

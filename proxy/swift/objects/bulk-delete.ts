@@ -3,12 +3,11 @@
 import { Buffer } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { trimBlanks } from '#common/http/header-text';
-import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { Query, SwiftPath } from '../swift-path.ts';
-import { type SwiftHandler, type SwiftRequest, turnOf } from '../swift-request.ts';
+import { type SwiftHandler, type SwiftRequest, ticketOf } from '../swift-request.ts';
 import { decodePercent, encodePercent } from '../text.ts';
 import { textOfBody } from '../text-of-body.ts';
 import { renderReport, reportFormat } from './bulk-report.ts';
@@ -170,7 +169,7 @@ async function deleteOne(
     ...(query === undefined ? {} : { query }),
     ...(ifMatch === undefined ? {} : { internal: { ifMatch } }),
   };
-  const reply = await turnOf(request).part(costs.write, () =>
+  const reply = await ticketOf(request).part(() =>
     renderingFailures(() => next(subRequest(request, sub))),
   );
   if (isSuccess(reply)) tally.count(true);

@@ -7,7 +7,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
 import { extract, type Header as TarHeader } from 'tar-stream';
 import { extractionBytes, isFailure, messageOf, needMemory } from '#common';
-import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
@@ -16,7 +15,7 @@ import {
   type SwiftHandler,
   type SwiftRequest,
   type SwiftServices,
-  turnOf,
+  ticketOf,
 } from '../swift-request.ts';
 import { encodePercent, toHeader } from '../text.ts';
 import { type ReportFormat, renderReport, reportFormat } from './bulk-report.ts';
@@ -169,9 +168,9 @@ class Extraction {
   ): Promise<Reply> {
     const { size = 0 } = header;
     const headers = fileHeaders(this.request, header);
-    const turn = turnOf(this.request);
-    await turn.next(costs.write);
-    const sub = { method: 'PUT', path, headers, body: turn.paced(body), length: size };
+    const ticket = ticketOf(this.request);
+    await ticket.next();
+    const sub = { method: 'PUT', path, headers, body: ticket.paced(body), length: size };
     return await renderingFailures(() => this.next(subRequest(this.request, sub)));
   }
 

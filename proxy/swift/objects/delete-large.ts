@@ -9,7 +9,6 @@ import {
   readSegments,
   type WriteConditions,
 } from '#objects';
-import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { parseEtags, parseSeconds } from '../../s3/request/conditions.ts';
 import { openContainer } from '../containers/open-container.ts';
@@ -21,7 +20,7 @@ import {
   type ObjectRequest,
   type SwiftHandler,
   type SwiftServices,
-  turnOf,
+  ticketOf,
 } from '../swift-request.ts';
 import { encodePercent, isTrue } from '../text.ts';
 import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './bulk-delete.ts';
@@ -107,7 +106,7 @@ async function deleteLater(
     for (let at = 0; at < paths.length; at += inFlightMax)
       await Promise.all(
         paths.slice(at, at + inFlightMax).map((path) =>
-          turnOf(request).part(2 * costs.write, async () => {
+          ticketOf(request).part(async () => {
             const { object = '', ifMatch } = path;
             const ref = { container: holder, name: object };
             await queueExpiry(services, { account, container: name, object }, nowS, {

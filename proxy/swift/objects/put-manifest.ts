@@ -4,14 +4,18 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { isFailure, Pacer } from '#common';
 import { type ManifestSegment, manifestBytesMax, type ObjectInfo, publicEtag } from '#objects';
-import { costs } from '../../admission/costs.ts';
 import type { Reply } from '../../exchange.ts';
 import { writtenAt } from '../containers/synced-writes.ts';
 import type { NewObject } from '../dispatch/find-object.ts';
 import { withHeartbeat } from '../heartbeat.ts';
 import { reasonOf, refusal, SwiftRefusal, statusLine, statusOf } from '../refusal.ts';
 import { quotaOf } from '../stages/claim-quota.ts';
-import { headerOf, type ObjectRequest, type OperationServices, turnOf } from '../swift-request.ts';
+import {
+  headerOf,
+  type ObjectRequest,
+  type OperationServices,
+  ticketOf,
+} from '../swift-request.ts';
 import { encodePercent, isoTime, isTrue } from '../text.ts';
 import { type ReportErrors, type ReportFormat, renderReport, reportFormat } from './bulk-report.ts';
 import { stripQuotes } from './conditional.ts';
@@ -59,7 +63,7 @@ async function storeManifest(
     const cut = name.indexOf('/');
     const { account } = path;
     const segment = { account, container: name.slice(0, cut), object: name.slice(cut + 1) };
-    return turnOf(request).part(costs.read, () => place.describeSegment(segment));
+    return ticketOf(request).part(() => place.describeSegment(segment));
   };
   const resolved = await findSegments(describe, services, declared);
   const problems = resolved.flatMap(({ problems: each }) => each);

@@ -27,7 +27,7 @@ import {
   type SwiftRequest,
   type SwiftServices,
   type SwiftStage,
-  turnOf,
+  ticketOf,
 } from '../swift-request.ts';
 import { decodePercent, encodePercent, isTrue, titleCase } from '../text.ts';
 
@@ -104,7 +104,7 @@ async function copy(
         ? Buffer.from(body)
         : Buffer.isBuffer(body)
           ? body
-          : turnOf(request).paced(body),
+          : ticketOf(request).paced(body),
     length,
   });
   if (sourceReply.status === 200 && read.object !== undefined) sink.found.object = read.object;

@@ -14,7 +14,17 @@
  *
  * The progress row is also the lease that selects one process for the job.
  */
-import { type Gate, isFailure, isInFuture, type JobTracker, messageOf, reportFailure, reportSuccess, trackJob, RateLimiter } from '#common';
+import {
+  type Gate,
+  isFailure,
+  isInFuture,
+  type JobTracker,
+  messageOf,
+  RateLimiter,
+  reportFailure,
+  reportSuccess,
+  trackJob,
+} from '#common';
 import {
   type Container,
   type ContainerName,

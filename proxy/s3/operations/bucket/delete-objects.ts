@@ -2,7 +2,6 @@
 
 import { compareUtf8, inParallel, isFailure, Pacer } from '#common';
 import type { DeleteOutcome, WriteConditions } from '#objects';
-import { costs } from '../../../admission/costs.ts';
 import { renderListing } from '../../../render-listing.ts';
 import { readDocument } from '../../body/read-document.ts';
 import type { Operation, S3Services } from '../../context.ts';
@@ -77,9 +76,9 @@ async function mayDeleteAny({ victims }: Bulk, { clock }: S3Services, open: KeyO
   return false;
 }
 
-/** Each key is authorized in its turn, since an authorized key takes far more memory. */
+/** Each key is authorized when its part starts, since an authorized key takes far more memory. */
 async function deleteAll(
-  { turn }: S3Request,
+  { ticket }: S3Request,
   services: S3Services,
   { victims, quiet, open }: Bulk & { readonly open: KeyOpener },
 ): Promise<S3Reply> {
@@ -93,9 +92,7 @@ async function deleteAll(
     const deletion = deletionOf(victim, open);
     outcomes.set(
       victim,
-      'error' in deletion
-        ? deletion
-        : await turn.part(costs.write, () => deleteOne(deletion, services)),
+      'error' in deletion ? deletion : await ticket.part(() => deleteOne(deletion, services)),
     );
   });
   const shown = (victim: Victim) => {

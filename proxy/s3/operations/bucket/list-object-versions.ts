@@ -43,7 +43,6 @@ export const listObjectVersions: Operation<Listed> = async (request, services, l
     limit === 0
       ? { entries: [], more: false }
       : await services.objects.containers.listVersions(container, options);
-  request.turn.listed(found.entries.length);
   const { page, metadata } = await withMetadata(request, services, {
     ...listed,
     page: found,

@@ -27,7 +27,6 @@ export const listObjectsV2: Operation<Listed> = async (request, services, listed
   refuseUnordered(query, delimiter);
   const start = startPosition(query, prefix, delimiter);
   const found = await fetchListPage(services, container, { prefix, delimiter, limit, start });
-  request.turn.listed(found.entries.length);
   const { page, metadata } = await withMetadata(request, services, { ...listed, page: found });
   const owner =
     query.get('fetch-owner') === 'true'

@@ -23,7 +23,6 @@ export const listObjects: Operation = async (request, services, container) => {
   refuseUnordered(query, delimiter);
   const start = marker === '' ? undefined : positionOf(marker, prefix, delimiter);
   const page = await fetchListPage(services, container, { prefix, delimiter, limit, start });
-  request.turn.listed(page.entries.length);
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.entries.at(-1);
   const next = page.more && delimiter !== '' ? (last?.prefix ?? last?.name) : undefined;

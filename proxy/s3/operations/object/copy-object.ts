@@ -35,7 +35,7 @@ export const copyObject: Operation<Copy> = async (request, services, { container
   const stored = info.kind === 'multipart' ? {} : info.checksums;
   const needed = algorithm !== undefined && stored[algorithm] === undefined ? algorithm : undefined;
   const summed = await computeChecksum(
-    request.turn.paced(source.object.read(0, info.size)),
+    request.ticket.paced(source.object.read(0, info.size)),
     needed,
   );
   const conditions = writeConditions(head);

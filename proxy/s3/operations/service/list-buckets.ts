@@ -33,7 +33,6 @@ export const listBuckets: Operation<Project> = async (request, services, { calle
       ? objects.accounts.listContainers(caller.account, options)
       : listVisible({ account: caller.account, isVisible }, services, options);
   const page = isElsewhere ? { entries: [], more: false } : await list();
-  request.turn.listed(page.entries.length);
   if (isVisible !== undefined && page.entries.length === 0) throw new S3Failure('AccessDenied');
   const shown = isPaginated(request.query) ? region : undefined;
   const last = page.entries.at(-1)?.name;

@@ -29,7 +29,6 @@ export const listMultipartUploads: Operation = async (request, services, contain
     limit === 0
       ? { entries: [], more: false }
       : await services.objects.uploads.list(container, options);
-  request.turn.listed(page.entries.length);
   const last = page.more ? page.entries.at(-1) : undefined;
   const owner = await ownersOf(page.entries.map(whoseOf), container.account, services);
   const inner =

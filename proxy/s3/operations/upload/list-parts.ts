@@ -26,7 +26,6 @@ export const listParts: Operation = async (request, services, container) => {
     limit === 0
       ? { entries: [], more: false }
       : await services.objects.uploads.listParts(ref, { marker, limit });
-  request.turn.listed(page.entries.length);
   const plan = checksumPlanOf(upload.fields.system);
   const other = upload.fields.system[ownerField];
   const whose = other === undefined ? {} : { owner: other };

@@ -26,7 +26,7 @@ export const uploadPartCopy: Operation<Copy> = async (request, services, { conta
   const plan = checksumPlanOf(system);
   const fallback = fallbackAlgorithm(services.settings.defaultChecksum);
   const summed = await computeChecksum(
-    request.turn.paced(object.read(range.offset, range.length)),
+    request.ticket.paced(object.read(range.offset, range.length)),
     plan?.algorithm ?? fallback,
   );
   const storing = services.objects.uploads.putPart({

@@ -1,6 +1,6 @@
-/** What an operation calls to pay for its work. */
+/** What an admitted request calls before it does further work. */
 
-/** How a request body reports to its request's turn. */
+/** How a request body reports to admission. */
 export interface BodyPace {
   /** The request now waits for its client, and so does no work. */
   pause(): void;
@@ -10,24 +10,21 @@ export interface BodyPace {
   received(bytes: number): Promise<void> | undefined;
 }
 
-export interface Turn {
+export interface Ticket {
   /**
-   * Runs one of the parts into which the request fans out, when its turn has come. It counts as a
-   * request, and is never refused. `work` must neither read from the client nor start parts.
+   * Queues and runs one of the parts into which the request fans out. A part counts as a request,
+   * and is never refused. `work` must neither read from the client nor start parts.
    */
-  part<T>(cost: number, work: () => Promise<T>): Promise<T>;
+  part<T>(work: () => Promise<T>, bytes?: number): Promise<T>;
   /** Like `part`, for the next of parts that run one after the other. It may read the body. */
-  next(cost: number): Promise<void>;
-  /** Pays for the entries of a listing. */
-  listed(entries: number): void;
-  /** Makes each chunk of stored data wait for a turn. */
+  next(): Promise<void>;
+  /** Queues each chunk of stored data. */
   paced(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
 }
 
 /** For requests that the process makes to its own handlers. */
-export const freeTurn: Turn = {
-  part: (_cost, work) => work(),
+export const freeTicket: Ticket = {
+  part: (work) => work(),
   next: async () => undefined,
-  listed: () => undefined,
   paced: (chunks) => chunks,
 };

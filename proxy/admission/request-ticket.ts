@@ -1,9 +1,9 @@
 /**
  * One request's way through admission. Before each step (its start, a chunk of a body, a part) it
- * waits for its rate limits, and then for the scheduler.
+ * waits for its rate limits, and then in its tenant's queue.
  *
- * Invariant: a request gives up its hold before it waits for anything but its own work: a client, a
- * limit or another step. So no wait can depend on the waiter.
+ * A request gives up its slot before it waits for anything but its own work: a client, a limit or
+ * another step. So no wait can depend on the waiter.
  */
 
 import { Buffer } from 'node:buffer';
@@ -13,28 +13,27 @@ import type { RateLimit, Spending } from '#objects';
 import type { Exchange, Reply } from '../exchange.ts';
 import type { Admission } from './admission.ts';
 import type { RefusalReason, WaitReason } from './admission-meters.ts';
-import { costOfBytes, costs } from './costs.ts';
 import { nobody, type Payer } from './find-payer.ts';
 import { inPieces } from './in-pieces.ts';
-import type { Hold } from './scheduler.ts';
-import type { BodyPace, Turn } from './turn.ts';
+import { runningBytesMax, type Slot } from './tenant-queues.ts';
+import type { BodyPace, Ticket } from './ticket.ts';
 
 /** A new request is refused if it would wait longer for a limit. Clients give up after a minute. */
 const backlogMsMax = 20_000;
-/** Bodies are hashed together, a chunk of each at a time, which holds up the event loop. */
-const chunkBytesMax = 256 * 1024;
+/** No step counts as larger, so that a tenant can always run four. */
+export const stepBytesMax = runningBytesMax / 4;
 const piecesPerSecond = 64;
 const pieceBytesMin = 16 * 1024;
 const recheckMs = 1_000;
 const oneRequest: Spending = { requests: 1, bytes: 0 };
 const nothing: Spending = { requests: 0, bytes: 0 };
 
-export class RequestTurn implements Turn, BodyPace {
+export class RequestTicket implements Ticket, BodyPace {
   private readonly admission: Admission;
   private readonly exchange: Pick<Exchange, 'queuedMs' | 'trace' | 'keepAlive'>;
   private readonly payer: Payer;
   private isLimited = false;
-  private hold: Hold | undefined;
+  private slot: Slot | undefined;
   /** What a stranger pays once it has been allowed something. */
   private owed = nothing;
   /** The steps that wait, and since when any has. */
@@ -51,17 +50,19 @@ export class RequestTurn implements Turn, BodyPace {
     this.payer = payer;
   }
 
-  /** `bytes` have arrived with the head. Fails `busy` far beyond a rate limit. */
-  begin(cost: number, bytes: number): Promise<void> | undefined {
-    const total = cost + costOfBytes(bytes);
+  /**
+   * `bytes` of the body have arrived with the head, and the step holds `heldBytes`. Fails `busy`
+   * far beyond a rate limit.
+   */
+  begin(bytes = 0, heldBytes = bytes): Promise<void> | undefined {
     this.isLimited = this.payer.limits().length > 0;
-    return this.isLimited ? this.beginLimited(total, bytes) : this.step(total);
+    return this.isLimited ? this.beginLimited(bytes, heldBytes) : this.step(heldBytes);
   }
 
-  /** A refusal takes a turn too, or a client that retries at once would get ahead by it. */
+  /** A refusal is queued too, or a client that retries at once would get ahead by it. */
   async refuse(reason: RefusalReason, message: string): Promise<never> {
     this.admission.meters.refused[reason].value += 1;
-    await this.step(costs.read);
+    await this.step(0);
     throw new Failure('busy', 'too-many-waiting', message);
   }
 
@@ -72,7 +73,6 @@ export class RequestTurn implements Turn, BodyPace {
     const isWhole = typeof body === 'string' || Buffer.isBuffer(body);
     const paid = isWhole ? reply : { ...reply, body: this.stream(body, true) };
     const bytes = isWhole && isSent ? body.length : 0;
-    if (bytes > 0) this.charge(costOfBytes(bytes));
     const sent = { requests: 0, bytes: status < 300 ? bytes : 0 };
     if (!this.isLimited || !this.mustPay() || (sent.bytes === 0 && this.owed === nothing))
       return paid;
@@ -80,62 +80,56 @@ export class RequestTurn implements Turn, BodyPace {
   }
 
   pause(): void {
-    if (this.hold !== undefined) this.admission.scheduler.release(this.hold);
-    this.hold = undefined;
+    if (this.slot !== undefined) this.admission.queues.release(this.slot);
+    this.slot = undefined;
   }
 
   chunkBytes(wanted: number): number {
     const isPaced = this.isContended() || this.payer.limits().length > 0;
-    return isPaced ? Math.min(wanted, chunkBytesMax) : wanted;
+    return isPaced ? Math.min(wanted, stepBytesMax) : wanted;
   }
 
   received(bytes: number): Promise<void> | undefined {
-    // Any chunk may be the last, after which the write is committed.
-    const cost = costs.write + costOfBytes(bytes);
-    if (this.payer.limits().length === 0) return this.step(cost);
-    return this.spend({ requests: 0, bytes }).then(() => this.step(cost));
+    if (this.payer.limits().length === 0) return this.step(bytes);
+    return this.spend({ requests: 0, bytes }).then(() => this.step(bytes));
   }
 
-  async part<T>(cost: number, work: () => Promise<T>): Promise<T> {
-    const { parts, scheduler } = this.admission;
+  async part<T>(work: () => Promise<T>, bytes = 0): Promise<T> {
+    const { parts, queues } = this.admission;
     const { tenant } = this.payer;
     await this.spend(oneRequest);
     if (!parts.tryEnter(tenant)) await this.queued(parts.enter(tenant));
-    let hold: Hold | undefined;
+    let slot: Slot | undefined;
     try {
-      const taken = this.take(cost);
-      hold = taken instanceof Promise ? await this.queued(taken) : taken;
+      const taken = this.take(bytes);
+      slot = taken instanceof Promise ? await this.queued(taken) : taken;
       return await work();
     } finally {
-      if (hold !== undefined) scheduler.release(hold);
+      if (slot !== undefined) queues.release(slot);
       parts.leave(tenant);
     }
   }
 
-  async next(cost: number): Promise<void> {
+  async next(): Promise<void> {
     await this.spend(oneRequest);
-    await this.step(cost);
-  }
-
-  listed(entries: number): void {
-    this.charge(entries * costs.entry);
+    await this.step(0);
   }
 
   paced(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
     return this.stream(chunks, false);
   }
 
-  private async beginLimited(cost: number, bytes: number): Promise<void> {
+  private async beginLimited(bytes: number, heldBytes: number): Promise<void> {
     if (!(await this.spend({ requests: 1, bytes }, backlogMsMax))) {
       await this.refuse(
         'rate-limit',
         'The rate limit of the project or bucket is exceeded. Retry with lower concurrency, or ask for a higher limit',
       );
     }
-    await this.step(cost);
+    await this.step(heldBytes);
   }
 
-  /** Each read pays for the chunk before it, whose size is known. */
+  /** Each read counts as the chunk before it, whose size is known. */
   private stream(source: AsyncIterable<Buffer>, isSent: boolean): AsyncIterable<Buffer> {
     return {
       [Symbol.asyncIterator]: () => {
@@ -144,7 +138,7 @@ export class RequestTurn implements Turn, BodyPace {
         let bytes = 0;
         return {
           next: async () => {
-            if (bytes > 0) await this.step(costOfBytes(bytes));
+            if (bytes > 0) await this.step(bytes);
             const next = await chunks.next();
             if (isSent) this.pause();
             bytes = next.done === true ? 0 : next.value.length;
@@ -191,37 +185,32 @@ export class RequestTurn implements Turn, BodyPace {
     }
   }
 
-  private step(cost: number): Promise<void> | undefined {
+  private step(bytes: number): Promise<void> | undefined {
     this.pause();
-    const taken = this.take(cost);
+    const taken = this.take(bytes);
     if (taken instanceof Promise)
-      return this.queued(taken).then((hold) => {
+      return this.queued(taken).then((slot) => {
         this.pause();
-        this.hold = hold;
+        this.slot = slot;
       });
-    this.hold = taken;
+    this.slot = taken;
     return undefined;
   }
 
   /** Undefined while the tenant is alone. */
-  private take(cost: number): Hold | Promise<Hold> | undefined {
+  private take(bytes: number): Slot | Promise<Slot> | undefined {
     if (!this.isContended()) return undefined;
-    return this.admission.scheduler.take(this.payer.tenant, Math.ceil(cost));
-  }
-
-  private charge(cost: number): void {
-    if (cost >= costs.read && this.isContended())
-      this.admission.scheduler.charge(this.payer.tenant, cost);
+    return this.admission.queues.take(this.payer.tenant, Math.min(bytes, stepBytesMax));
   }
 
   private isContended(): boolean {
-    // Probes and scanners must not make a project that is alone take turns.
+    // Probes and scanners must not put the bounds on a project that is alone.
     if (this.payer === nobody) return true;
     const { contention, clock } = this.admission;
     return contention.note(this.payer.tenant, clock.monotonicMs());
   }
 
-  private async queued<T>(waiting: Promise<T>, reason: WaitReason = 'turn'): Promise<T> {
+  private async queued<T>(waiting: Promise<T>, reason: WaitReason = 'fair-queuing'): Promise<T> {
     const { exchange, admission } = this;
     if (this.waiting++ === 0) this.waitingSinceMs = admission.clock.monotonicMs();
     const result = await waiting;
