@@ -1,4 +1,4 @@
-/** Loads a module synchronously. `tools/program/light-bundle.ts` replaces this file. */
+/** Loads a module synchronously. `tools/bundle/write-bundle.ts` replaces this file. */
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 

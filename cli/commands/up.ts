@@ -382,7 +382,9 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
   };
   const waitRound = () =>
     waitWithin({ everyMs: 30, limitMs: startRoundMs }, async (line) => {
-      if (await isReady(folder)) return true;
+      // A call that fails costs far more than this test.
+      const mayListen = child === undefined || fs.existsSync(folder.path('run', 'control.sock'));
+      if (mayListen && (await isReady(folder))) return true;
       if (hasEnded())
         throw new Failure(
           failureOf(child?.exitCode ?? null),

@@ -9,17 +9,17 @@ import { casesOf } from '#common/testing/cases';
 import { openSample } from './testing/sample.ts';
 
 // The bundled program, which starts in a third of the time.
-let joined: string;
+let bundles: string;
 let script: string;
 beforeAll(() => {
-  joined = fs.mkdtempSync(join(tmpdir(), 'pileus-operations-joined-'));
+  bundles = fs.mkdtempSync(join(tmpdir(), 'pileus-operations-bundles-'));
   const source = 'core/operations/testing/crash';
-  const program = join(import.meta.dirname, '../../tools/program/join.ts');
-  execFileSync(process.execPath, [program, joined, `${source}.ts`], { stdio: 'inherit' });
-  const current = fs.readFileSync(join(joined, 'current'), 'utf8').trim();
-  script = join(joined, current, `${source}.js`);
+  const program = join(import.meta.dirname, '../../tools/bundle/build.ts');
+  execFileSync(process.execPath, [program, bundles, `${source}.ts`], { stdio: 'inherit' });
+  const current = fs.readFileSync(join(bundles, 'current'), 'utf8').trim();
+  script = join(bundles, current, `${source}.js`);
 });
-afterAll(() => fs.rmSync(joined, { recursive: true }));
+afterAll(() => fs.rmSync(bundles, { recursive: true }));
 
 /**
  * By default only the step with a child, which has every kind of crash point; `--thorough` covers

@@ -81,23 +81,26 @@ test('runs the bundle until a source file changes', async () => {
   fs.utimesSync(join(sources, 'package-lock.json'), 0, 0);
   const launcher = join(sources, 'pileus');
   const traced = async () => {
-    const env = { PILEUS_JOIN: '' };
+    const env = { PILEUS_BUNDLE: '' };
     const ran = await run('sh', ['-x', launcher, 'settings', 'show'], { cwd: scratch, env });
     expect(ran.code, ran.stderr).toBe(0);
     return { text: ran.stdout, main: /cli\/main\.(ts|js) settings/.exec(ran.stderr)?.[1] };
   };
   const before = await traced();
-  await runOk(launcher, ['--version'], { env: { PILEUS_JOIN: 'now' } });
+  await runOk(launcher, ['--version'], { env: { PILEUS_BUNDLE: 'now' } });
   expect([before, await traced()]).toEqual([
     { text: before.text, main: 'ts' },
     { text: before.text, main: 'js' },
   ]);
   const mainOf = async (word: string) => {
-    const ran = await run('sh', ['-x', launcher, word], { cwd: scratch, env: { PILEUS_JOIN: '' } });
+    const ran = await run('sh', ['-x', launcher, word], {
+      cwd: scratch,
+      env: { PILEUS_BUNDLE: '' },
+    });
     return /(light\/)?cli\/main\.\w+(?= \S+\n)/.exec(ran.stderr)?.[0];
   };
-  // It starts its servers by running its own main file again.
-  expect(await mainOf('testbed')).toBe('cli/main.js');
+  // It serves in its own process.
+  expect(await mainOf('run')).toBe('cli/main.js');
   // The help cannot load this file, and `status` loads it only when no cloud runs.
   fs.appendFileSync(join(sources, 'membership/folder/role-folder.ts'), '// changed\n');
   expect([await mainOf('--help'), await mainOf('status')]).toEqual([
@@ -117,9 +120,9 @@ test('runs no bundle of the folder that an older copy has replaced', async () =>
   await runOk('cp', ['-a', sources, program]);
   // The bundle of another user's folder is in the cache, where it stays when the folder moves.
   for (const folder of [program, older]) fs.chownSync(folder, nobody, nobody);
-  const env = { XDG_CACHE_HOME: join(scratch, 'cache'), PILEUS_JOIN: '' };
+  const env = { XDG_CACHE_HOME: join(scratch, 'cache'), PILEUS_BUNDLE: '' };
   const launcher = join(program, 'pileus');
-  await runOk(launcher, ['--version'], { env: { ...env, PILEUS_JOIN: 'now' } });
+  await runOk(launcher, ['--version'], { env: { ...env, PILEUS_BUNDLE: 'now' } });
   expect((await run('sh', ['-x', launcher, '--help'], { env })).stderr).toContain('cli/main.js');
   fs.renameSync(program, join(scratch, 'newer'));
   fs.renameSync(older, program);
@@ -147,7 +150,7 @@ function launcherWith(work: string) {
   fs.writeFileSync(join(place, 'node_modules/.pileus-production'), '');
   const script = `#!/bin/sh\n${work}\necho "v$(cat .node-version)"\n`;
   fs.writeFileSync(join(place, 'node'), script, { mode: 0o755 });
-  const env = { PATH: `${place}:${process.env.PATH}`, PILEUS_JOIN: '' };
+  const env = { PATH: `${place}:${process.env.PATH}`, PILEUS_BUNDLE: '' };
   return { place, sh: (command: string) => runOk('sh', ['-c', command], { cwd: place, env }) };
 }
 
@@ -160,13 +163,13 @@ test("checks the system's Node.js once, and again when an older file replaces it
 });
 
 test('a piped up ends while its bundle is being built', async () => {
-  const { sh } = launcherWith('case $* in *join.ts*) timeout 60 cat gate >passed; esac');
+  const { sh } = launcherWith('case $* in *build.ts*) timeout 60 cat gate >passed; esac');
   await sh('mkfifo gate; sh pileus up | cat; timeout 60 sh -c "echo late >gate"');
   await until(async () => expect(await sh('cat passed')).toBe('late\n'));
 });
 
 test('the kernel ends the build of the bundle first when memory runs out', async () => {
-  const { sh } = launcherWith('case $* in *join.ts*) cat /proc/self/oom_score_adj >score; esac');
+  const { sh } = launcherWith('case $* in *build.ts*) cat /proc/self/oom_score_adj >score; esac');
   await sh('sh pileus up');
   await until(async () => expect(await sh('cat score')).toBe('1000\n'));
 });

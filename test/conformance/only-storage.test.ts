@@ -58,18 +58,20 @@ async function inForeground(
   }
   const [code] = await ended;
   const urls = fs.readFileSync(noted, 'utf8').split('\n');
-  const isJoined = urls.some((url) => url.endsWith('/cli/main.js'));
-  return { code, output, isJoined, sources: sourcesIn(urls) };
+  const isBundled = urls.some((url) => url.endsWith('/cli/main.js'));
+  return { code, output, isBundled, sources: sourcesIn(urls) };
 }
 
 function sourcesIn(urls: readonly string[]): string[] {
   const paths = urls.filter((url) => url.startsWith('file:')).map((url) => fileURLToPath(url));
-  const main = paths.find((path) => path.endsWith('/cli/main.js'));
+  const main = paths.find((path) => path.endsWith('/cli/main.js'))?.replace('/light/', '/');
   const bundled: [file: string, sources: string[]][] =
     main === undefined ? [] : JSON.parse(fs.readFileSync(join(main, '../../sources.json'), 'utf8'));
   return paths.flatMap((path) =>
     path.endsWith('.js') && !path.includes('/node_modules/')
-      ? bundled.flatMap(([file, sources]) => (path.endsWith(`/${file}`) ? sources : []))
+      ? bundled.flatMap(([file, sources]) =>
+          path === join(main ?? '', '../..', file) ? sources : [],
+        )
       : [relative(root, path)],
   );
 }
@@ -103,7 +105,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
     );
     fs.rmSync(join(data, 'policy.yaml'));
 
-    await runOk(launcher, ['--version'], { env: { PILEUS_JOIN: 'now' } });
+    await runOk(launcher, ['--version'], { env: { PILEUS_BUNDLE: 'now' } });
     const ran = await inForeground([launcher], { args: ['--data', data], env: first }, async () => {
       const client = s3();
       const listed = await client.send({ method: 'GET', path: '/' });
@@ -125,7 +127,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
       expect(ofDoctor).toContain('cli/doctor/findings.ts');
       expect(ofDoctor.filter(isOptional)).toEqual([]);
     });
-    expect(ran).toMatchObject({ code: 0, isJoined: true });
+    expect(ran).toMatchObject({ code: 0, isBundled: true });
     expect(ran.output).not.toMatch(/warning|copies/);
     expect(ran.output + fs.readFileSync(join(data, 'log/pileus.log'), 'utf8')).not.toContain(
       secret,

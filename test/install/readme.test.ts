@@ -92,7 +92,7 @@ test.each(Object.entries(ways))(
       HOME: '/root',
       XDG_CACHE_HOME: '',
       NODE_COMPILE_CACHE: '',
-      PILEUS_JOIN: '',
+      PILEUS_BUNDLE: '',
       AWS_EC2_METADATA_DISABLED: 'true',
     };
     const command = [...namespaces, 'bash', '-ec', ...scripts.map(adapt)];

@@ -101,8 +101,8 @@ const byTier = (files: readonly TestFile[]) =>
 
 /** Test clouds start from the bundled sources, as a user's do from the second start on. */
 function bundleSources(): void {
-  const env = { ...process.env, PILEUS_JOIN: 'now' };
+  const env = { ...process.env, PILEUS_BUNDLE: 'now' };
   spawnSync(join(root, 'pileus'), ['--version'], { env, stdio: ['ignore', 'ignore', 'inherit'] });
   // The launcher then need not look for changed sources at each start.
-  process.env.PILEUS_JOIN = 'done';
+  process.env.PILEUS_BUNDLE = 'done';
 }

@@ -7,7 +7,6 @@ ln -s /usr/local/bin/docker-entrypoint.sh /usr/local/bin/minio /usr/bin/
 # Compose files call `mc ready local` as a health check.
 [ ! -x /usr/bin/minio-client ] || ln -s minio-client /usr/bin/mc
 node() { "$program"/.runtime/node_modules/node-linux-*/bin/node --disable-warning=ExperimentalWarning "$@"; }
-node $program/tools/program/join.ts $program/.runtime/bundle
 node --input-type=module -e "await (await import('$program/core/dashboard/bundle.ts')).prebuildDashboard()"
 rm -r $program/node_modules/@esbuild $program/node_modules/@fontsource-variable $program/node_modules/@iconify-json
 # Without QEMU, nothing needs the guest image or converts character sets.

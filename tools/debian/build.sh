@@ -1,7 +1,7 @@
 #!/bin/bash
 # build.sh [FOLDER]: makes the Debian package of this program in FOLDER (default: here) and prints its path. Needs no root.
 #
-# 1. Lay out what `npm pack` would publish, with the packages that it runs with and a Node.js of its own, in /usr/lib/pileus.
+# 1. Lay out what `npm pack` would publish, with its bundle, the packages that it runs with and a Node.js of its own, in /usr/lib/pileus.
 # 2. Write the manual page and the shells' completion from the commands' declarations.
 # 3. Include the guest image, and build it first if run as root. Without it, the first start as root builds it.
 #
@@ -43,6 +43,8 @@ cp "$SOURCES/package-lock.json" "$PROGRAM/"
 # Not `npm ci`: it refuses a lock file that lacks optional packages of other platforms.
 quietly npm install --prefix "$PROGRAM" --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
 quietly npm install --prefix "$WORK/node" --no-audit --no-fund --loglevel=error "$RUNTIME@$(cat "$SOURCES/.node-version")"
+step "bundling the sources"
+quietly "$WORK/node/node_modules/$RUNTIME/bin/node" "$PROGRAM/tools/bundle/build.ts" --package
 rm -f "$PROGRAM/package-lock.json" "$PROGRAM/node_modules/.package-lock.json"
 for folder in "$PROGRAM"/node_modules/*/prebuilds; do
   find "$folder" -mindepth 1 -maxdepth 1 ! -name $PREBUILT -exec rm -rf {} +

@@ -171,7 +171,7 @@ async function run(program: string, args: readonly string[]): Promise<string> {
   const command = [program, ...args];
   const { stdout, failure } = await tryTool(command, {
     // needrestart would restart the service from within apt.
-    env: { ...unattended, NEEDRESTART_SUSPEND: '1', PILEUS_JOIN: 'now' },
+    env: { ...unattended, NEEDRESTART_SUSPEND: '1', PILEUS_BUNDLE: 'now' },
     inheritsEnvironment: true,
     cwd: '/',
     timeoutMs: commandMsMax,

@@ -34,7 +34,7 @@ let alone: Effects;
 const lines: string[] = [];
 
 beforeAll(async () => {
-  await runOk(launcher, ['--help'], { env: { PILEUS_JOIN: 'now' } });
+  await runOk(launcher, ['--help'], { env: { PILEUS_BUNDLE: 'now' } });
   cloud = await TestCloud.start('oversized');
   [member, neighbour] = [await openProjectUser(cloud), await Neighbour.open(cloud)];
   // The first requests compile code.

@@ -23,7 +23,7 @@ export class Releases {
     await this.sh(`git clone -q origin ${name}; cd ${name}; mkdir .runtime
       ln -s "$ROOT/node_modules" .; ln -s "$ROOT/.runtime/node_modules" .runtime/
       touch -r "$ROOT/package-lock.json" package-lock.json
-      PILEUS_JOIN=now ./pileus --version`);
+      PILEUS_BUNDLE=now ./pileus --version`);
     return join(this.folder, name, 'pileus');
   }
 

@@ -69,7 +69,7 @@ export async function buildMachineDisk(
     fs.mkdirSync(dirname(debian.path(path)), { recursive: true });
     fs.writeFileSync(debian.path(path), text);
   }
-  const install = `PILEUS_JOIN=now pileus --version
+  const install = `PILEUS_BUNDLE=now pileus --version
     systemctl enable systemd-networkd docker-firewall
     systemctl mask timers.target e2scrub_reap.service`;
   await runScript(debian, install);

@@ -76,7 +76,7 @@ export class TestMachines {
 
   static async start(name: string, options: MachinesOptions = {}): Promise<TestMachines> {
     // Otherwise the first machine would run unbundled, with more memory than the others.
-    await runOk(launcher, ['--version'], { env: { PILEUS_JOIN: 'now' } });
+    await runOk(launcher, ['--version'], { env: { PILEUS_BUNDLE: 'now' } });
     const machines = new TestMachines(name, options);
     for (const machine of machines.all) await machine.powerOn();
     return machines;

@@ -1,16 +1,19 @@
 /** How a bundle imports packages and built-in modules. */
 import { relative } from 'node:path';
 import type { Plugin } from 'esbuild';
+import { real } from './entry-points.ts';
 
 /**
  * Pure JavaScript packages with many files that every start loads. They are bundled with their
  * imports. Others stay external, because they may load binaries or their own files, start threads,
  * or lose exports.
  */
-const joinedPackages = new Set([
+const bundledPackages = new Set([
   ...['ajv', 'commander', 'fast-xml-parser', 'fastify', 'kysely', 'prom-client', 'typebox'],
   ...['undici', 'yaml'],
 ]);
+/** Every first start imports these dynamically. They are ES modules, or export nothing. */
+const bundledOnDemand = new Set(['@peculiar/x509', 'reflect-metadata']);
 /** Dependencies of those packages that must stay external, or that a start does not load. */
 const externalPackages = new Set([
   ...['pino', '@fastify/ajv-compiler', '@fastify/fast-json-stringify-compiler', 'light-my-request'],
@@ -19,22 +22,23 @@ const externalPackages = new Set([
 const nameOf = (specifier: string): string =>
   specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
 
-export const packages = (real: string): Plugin => ({
+export const packages: Plugin = {
   name: 'packages',
   setup(builder) {
     builder.onResolve({ filter: /^[^./#]/ }, ({ path, importer, kind }) => {
       if (kind === 'entry-point') return undefined;
       // Dynamic imports stay external: a bundled CommonJS package would have only a default export.
-      if (kind === 'dynamic-import') return { path, external: true };
+      if (kind === 'dynamic-import' && !bundledOnDemand.has(path)) return { path, external: true };
+      if (kind === 'dynamic-import') return undefined;
       // Packages are in the program's folder, or next to it.
       const isOurs = !/^(\.\.|node_modules)\//.test(relative(real, importer));
-      const isJoined = isOurs
-        ? joinedPackages.has(nameOf(path))
+      const isBundled = isOurs
+        ? bundledPackages.has(nameOf(path))
         : !externalPackages.has(nameOf(path));
-      return isJoined ? undefined : { path, external: true };
+      return isBundled ? undefined : { path, external: true };
     });
   },
-});
+};
 
 /**
  * Importing a built-in module evaluates all its lazy exports: `node:http` loads a whole second HTTP
@@ -45,7 +49,7 @@ export const lazyBuiltins = (scope: 'large' | 'each-import'): Plugin => ({
   setup(builder) {
     const filter = scope === 'large' ? /^node:(http|crypto|util)$/ : /^node:/;
     builder.onResolve({ filter }, ({ path, kind, importer }) => {
-      const suffix = scope === 'large' ? '' : `?${importer}`;
+      const suffix = scope === 'large' ? '' : `?${relative(real, importer)}`;
       return kind === 'import-statement' ? { path, suffix, namespace: 'builtin' } : undefined;
     });
     builder.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
