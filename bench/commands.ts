@@ -14,6 +14,7 @@ import { metadataCommand } from './metadata/metadata-command.ts';
 import { neighboursCommand } from './neighbours/neighbours-command.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
+import { firstStartCommand } from './scale/first-start-bench.ts';
 import { integerOption, numberOption } from './scale/number-options.ts';
 import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
 import { scaleCommand } from './scale/stores/scale-command.ts';
@@ -141,6 +142,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
       .option('--idle <seconds>', 'idle time before memory is measured', numberOption(0, 3_600), 45)
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
+  program.addCommand(firstStartCommand(print));
   program.addCommand(scaleCommand(print, log));
   program.addCommand(warpCommand(print, log));
   program.addCommand(featuresCommand(print, log));

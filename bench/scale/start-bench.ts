@@ -22,7 +22,7 @@ export async function benchStart(options: StartBenchOptions): Promise<string> {
   const data = fs.mkdtempSync(join(tmpdir(), 'pileus-bench-'));
   // The sources are bundled first, as they are after any first start.
   const pileus = (...args: string[]) =>
-    runProgram([launcher, ...args, '--data', data], { PILEUS_JOIN: 'now' });
+    runProgram([launcher, ...args, '--data', data], { PILEUS_BUNDLE: 'now' });
   const up = async (...args: string[]): Promise<CloudInfo> =>
     JSON.parse(await pileus('up', '--json', ...args));
   fs.writeFileSync(join(data, 'settings.yaml'), 'image: { guest: false }\n');
@@ -46,12 +46,18 @@ export async function benchStart(options: StartBenchOptions): Promise<string> {
 }
 
 /** Milliseconds until a signed ListBuckets succeeds. */
-async function untilAnswer({ endpoints, s3 }: CloudInfo): Promise<number> {
+export async function untilAnswer({
+  endpoints,
+  s3,
+}: {
+  readonly endpoints: { readonly s3: string };
+  readonly s3: CloudInfo['s3'];
+}): Promise<number> {
   const request = { host: new URL(endpoints.s3).host, service: 's3', path: '/' };
   const keys = { accessKeyId: s3.access_key, secretAccessKey: s3.secret_key };
   const headers = aws4.sign(request, keys).headers as Record<string, string>;
   const startedMs = performance.now();
-  const polling = { clock: systemClock, everyMs: 20, limitMs: answerMsMax };
+  const polling = { clock: systemClock, everyMs: 10, limitMs: answerMsMax };
   const elapsedMs = await pollUntil(polling, async () => {
     try {
       const response = await fetch(endpoints.s3, { headers });

@@ -84,7 +84,7 @@ export class BenchCloud {
   }
 
   async #run(args: readonly string[]): Promise<ToolResult> {
-    const env = { PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
+    const env = { PILEUS_BUNDLE: process.env.PILEUS_BUNDLE ?? 'now' };
     const options = { env, inheritsEnvironment: true, timeoutMs: Infinity };
     // The command that bundles the sources still runs without the bundle, and more slowly.
     this.#bundling ??= tryTool([...this.launcher, '--version'], options);
