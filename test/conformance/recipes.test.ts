@@ -95,7 +95,7 @@ const pages: Readonly<Record<string, Page>> = {
     // Links to this checkout take the place of `npm install`.
     before: `mkdir -p app/node_modules/.bin; cd app; echo '{"type": "module"}' >package.json
       ln -s ${root}/node_modules/{vitest,@aws-sdk} node_modules
-      ln -s ${launcher} ${root}/node_modules/.bin/vitest node_modules/.bin
+      ln -s ${root} node_modules/pileus; ln -s ${root}/node_modules/.bin/vitest node_modules/.bin
       export npm_config_offline=true npm_config_update_notifier=false`,
     prints: [/Tests.*1 passed/],
   },

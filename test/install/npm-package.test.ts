@@ -1,5 +1,5 @@
 /** Installs with npm, and uses the read-only installation from another folder. */
-// @covers package.json tools/program
+// @covers package.json tools/bundle
 // @needs root images
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -47,7 +47,7 @@ class Person {
 
   run(program: string, args: readonly string[]): Promise<RunResult> {
     const as = [`--reuid=${this.id}`, `--regid=${this.id}`, '--clear-groups', '--', program];
-    const env = { HOME: this.home, XDG_CACHE_HOME: '', PILEUS_JOIN: '' };
+    const env = { HOME: this.home, XDG_CACHE_HOME: '', PILEUS_BUNDLE: '' };
     // From an unrelated folder.
     return run('setpriv', [...as, ...args], { ...patience, cwd: '/', env });
   }
@@ -92,11 +92,20 @@ async function usesIt(person: Person): Promise<void> {
 }
 
 test('root installs and uses the packed file', async () => {
-  const packed = await runOk('npm', ['pack', '--silent', '--pack-destination', scratch, sources]);
+  const packed = await runOk(join(sources, 'tools/release/tarball.sh'), [scratch], patience);
   const person = new Person('root', 0);
   const install = ['install', '--global', '--prefix', person.prefix];
-  await person.ok('npm', ...install, join(scratch, packed.trim()));
+  await person.ok('npm', ...install, packed.trim());
   await usesIt(person);
+  const launcher = join(person.prefix, 'bin/pileus');
+  expect((await person.run('sh', ['-x', launcher, 'status'])).stderr).toMatch(
+    /\.cache\/pileus\/program\/[^/]+\/[0-9a-f]{16}\/light\/cli\/main\.js/,
+  );
+  const program = `await using cloud = await (await import('pileus')).start();
+    console.log((await fetch(cloud.endpoint)).status);`;
+  const script = join(person.prefix, 'lib/uses-library.mjs');
+  fs.writeFileSync(script, program);
+  expect(await person.ok(process.execPath, script)).toBe('403\n');
 });
 
 test('an ordinary user installs and uses it from a git URL', async () => {
