@@ -14,7 +14,8 @@ const others = [
   ...['ACCESS_KEY', 'SECRET_KEY', 'ADMIN_USER', 'ADMIN_PASSWORD', 'BUCKETS', 'IMAGE_MIRROR'],
   ...['MIGRATE_FROM', 'MIGRATE_ACCESS_KEY', 'MIGRATE_SECRET_KEY', 'MIGRATE_ROOT_ACCESS'],
   ...['TENANTS_FILE', 'TENANTS_CONFIRM'],
-  ...['CACHE', 'COMMAND', 'IMAGE', 'JOIN', 'LAUNCH', 'LAUNCHER', 'LEASE', 'RESTARTS', 'SUPERVISOR'],
+  ...['BUNDLE', 'CACHE', 'COMMAND', 'IMAGE', 'LAUNCH', 'LAUNCHER', 'LEASE', 'RESTARTS'],
+  'SUPERVISOR',
 ].map((name) => `PILEUS_${name}`);
 
 /** Those of the tests, and those that Kubernetes sets for a service whose name begins so. */

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" />
 
 export interface StartOptions {
-  /** A data folder, which is kept. By default a temporary one is created, and removed at the stop. */
+  /** A data folder, which is kept. By default a temporary one is removed at the stop. */
   readonly data?: string;
   /** The first of 20 ports. S3 has the second. By default free ones are chosen. */
   readonly portBase?: number;

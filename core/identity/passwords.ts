@@ -25,7 +25,7 @@ const hashBytes = 32;
 // Longer passwords are rejected, since truncation would make distinct passwords equal.
 export const passwordBytesMax = 1024;
 
-/** No password matches it. It stands for the administrator's until S3 listens, as hashing is slow. */
+/** No password matches it. It stands for the administrator's hash until S3 listens. */
 export const pendingHash = `$scrypt$ln=4,r=8,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 export class Passwords {

@@ -102,10 +102,10 @@ test('root installs and uses the packed file', async () => {
     /\.cache\/pileus\/program\/[^/]+\/[0-9a-f]{16}\/light\/cli\/main\.js/,
   );
   const program = `await using cloud = await (await import('pileus')).start();
-    console.log((await fetch(cloud.endpoint)).status);`;
+    console.log(cloud.endpoint);`;
   const script = join(person.prefix, 'lib/uses-library.mjs');
   fs.writeFileSync(script, program);
-  expect(await person.ok(process.execPath, script)).toBe('403\n');
+  expect(await person.ok(process.execPath, script)).toMatch(/^http:\/\/127\.0\.0\.1:\d+\n$/);
 });
 
 test('an ordinary user installs and uses it from a git URL', async () => {

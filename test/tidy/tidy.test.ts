@@ -292,8 +292,8 @@ describe('files', () => {
   });
 
   test('every source file is imported or started by another, or is a benchmark that a page names', () => {
-    // The entry point of the dashboard's bundle.
-    const named = new Set<string | undefined>(['dashboard/main.tsx']);
+    // The entry point of the dashboard's bundle, and the types that package.json exports.
+    const named = new Set<string | undefined>(['dashboard/main.tsx', 'cli/library/start.d.ts']);
     for (const source of all) {
       for (const specifier of importsOf(source)) named.add(fileOf(source, specifier));
       // Programs of workers and other processes, by their path from here or from the root.
