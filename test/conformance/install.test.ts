@@ -97,10 +97,10 @@ test('runs the bundle until a source file changes', async () => {
       cwd: scratch,
       env: { PILEUS_BUNDLE: '' },
     });
-    return /(light\/)?cli\/main\.\w+(?= \S+\n)/.exec(ran.stderr)?.[0];
+    return /(light\/|threads\/)?cli\/main\.\w+(?= \S+\n)/.exec(ran.stderr)?.[0];
   };
   // It serves in its own process.
-  expect(await mainOf('run')).toBe('cli/main.js');
+  expect(await mainOf('run')).toBe('threads/cli/main.js');
   // The help cannot load this file, and `status` loads it only when no cloud runs.
   fs.appendFileSync(join(sources, 'membership/folder/role-folder.ts'), '// changed\n');
   expect([await mainOf('--help'), await mainOf('status')]).toEqual([

@@ -4,11 +4,11 @@ import type { Plugin } from 'esbuild';
 import { commandFile, real, tableFile } from './entry-points.ts';
 
 /** With all that they import statically. None may import the optional half that way. */
-const startFiles = [
-  'cli/command-line.ts',
-  'server/start/up.ts',
-  'server/control-plane/control-plane.ts',
-];
+const startFiles = ['cli/command-line.ts', 'server/start/up.ts'];
+/** A process may never need the control plane, which therefore has a chunk of its own. */
+const controlFiles = [...startFiles, 'server/control-plane/control-plane.ts'];
+const filesBefore = (path: string) =>
+  /^(server\/control-plane|cloud)\//.test(path) ? controlFiles : startFiles;
 
 export const laterNamespace = 'later';
 
@@ -37,7 +37,7 @@ export const startTogether: Plugin = {
     });
     builder.onLoad({ filter: /./, namespace: laterNamespace }, ({ path }) => ({
       contents: [
-        ...startFiles.map((file) => `import ${JSON.stringify(join(real, file))};`),
+        ...filesBefore(path).map((file) => `import ${JSON.stringify(join(real, file))};`),
         `export * from ${JSON.stringify(join(real, path))};`,
       ].join('\n'),
       resolveDir: real,

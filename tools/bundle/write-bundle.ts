@@ -3,8 +3,8 @@
  * on running them, so the first two have one large chunk each.
  *
  *   light/   every command, except for the process that serves (light-bundle.ts)
- *   cli/     that process (server-bundle.ts)
- *   threads/ threads and child processes, which load little
+ *   cli/     that process under `pileus up` (server-bundle.ts)
+ *   threads/ threads, child processes and `pileus run`, which load only what they use
  */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -47,7 +47,10 @@ export async function writeBundle(folder: string, main: string): Promise<BundleF
       large,
       ...(isProgram ? [startTogether] : []),
     ]),
-    bundle(threads, join(folder, 'threads'), [sources(started, serverSource), large]),
+    bundle([...threads, ...(isProgram ? [main] : [])], join(folder, 'threads'), [
+      sources(started, serverSource),
+      large,
+    ]),
   ]);
   const lightPlugins = [sources(new Map(), lightSource), lazyBuiltins('each-import')];
   const light = isProgram
