@@ -47,11 +47,10 @@ test('all errors are reported together, with suggestions', () => {
   expect(() => parseSettings(rooms, [])).toThrow(withCode('bad-settings', /expected a section/));
 });
 
-test('the reference lists every setting once, the common ones first', () => {
-  const page = renderSettingsReference(rooms, ['proxy.mode']);
-  expect(page).toContain('| `reserveBytes` | `10` | 0 … 100 | Kept free. |');
-  expect(page.indexOf('`proxy.mode`')).toBeLessThan(page.indexOf('`reserveBytes`'));
-  expect(page.match(/^\| `/gm)).toHaveLength(5);
+test('the reference lists the settings that have an occasion', () => {
+  const page = renderSettingsReference(rooms, { Disks: { 'storage.reserveBytes': 'when full' } });
+  expect(page).toContain('| `storage.reserveBytes` | `10` | when full | Kept free. | 0 … 100 |');
+  expect(page.match(/^\| `/gm)).toHaveLength(1);
 });
 
 test('amounts are formatted in the syntax that the parser accepts', () => {
@@ -97,7 +96,9 @@ test('the error of a parser shows an example', () => {
   expect(() => parseSettings({ network }, { network: { range: 'x' } })).toThrow(
     withCode('bad-settings', 'network.range: expected a range (example: 10.0.0.0/8)'),
   );
-  expect(renderSettingsReference({ network })).toContain('| text like `10.0.0.0/8` |');
+  expect(
+    renderSettingsReference({ network }, { Networks: { 'network.range': 'first' } }),
+  ).toContain('| text like `10.0.0.0/8` |');
 });
 
 test('booleans accept the words of YAML 1.1', () => {

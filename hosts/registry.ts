@@ -50,7 +50,7 @@ export function tunnelAddress(range: string, index: number): string {
     throw new Failure(
       'busy',
       'tunnel-range-full',
-      'No tunnel address is free for the compute host. Remove an unused host, or enlarge network.tunnelRange',
+      'No tunnel address is free for the compute host. Remove an unused host',
       {
         facts: { range },
       },

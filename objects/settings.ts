@@ -58,7 +58,7 @@ export const objectSettings = declareSettings({
     type: 'switch',
     default: true,
     about:
-      'Compress new objects above `inlineBytesMax` with Zstandard, if a sample shows that they shrink. Stored objects stay as they are.',
+      'Compress new objects above 64 KiB with Zstandard, if a sample shows that they shrink. Stored objects stay as they are.',
   },
   erasurePolicies: {
     type: 'text',

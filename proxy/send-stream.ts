@@ -95,7 +95,7 @@ function clientSlow(idleMs: number): Failure {
   return new Failure(
     'closed',
     'client-slow',
-    'The client stopped reading the response. Raise proxy.sendIdleMs if clients pause that long',
+    'The client stopped reading the response. It can request the rest as a range',
     { facts: { idleMs } },
   );
 }

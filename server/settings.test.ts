@@ -7,7 +7,8 @@ import { variableOf } from '#common/settings';
 import { withCode } from '#common/testing/failures';
 import { dataFolder } from '#membership/folder/data-folder';
 import { defaultsWithin } from './memory-budget.ts';
-import { readSettings, settingsSections } from './settings.ts';
+import { shownSettings } from './operator-settings.ts';
+import { examineFolder, readSettings, settingsSections } from './settings.ts';
 import { unknownVariables } from './settings-environment.ts';
 
 test('every numeric setting accepts its minimum and its maximum', () => {
@@ -23,6 +24,22 @@ test('every numeric setting accepts its minimum and its maximum', () => {
         }
     }
   expect(refused).toEqual([]);
+});
+
+test('an internal setting is shown, and has its effect, only where somebody has set it', () => {
+  const root = fs.mkdtempSync(join(tmpdir(), 'pileus-settings-'));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  // The first of these values is the default.
+  fs.writeFileSync(join(root, 'settings.yaml'), 'cluster: {probesMax: 8}\nstate:\n');
+  fs.writeFileSync(join(root, 'settings.local.yaml'), 'cluster.failuresMax: 5\n');
+  const env = { PILEUS_WIRE_FLOW_WINDOW_BYTES: '2MiB' };
+  const { settings, written, given } = examineFolder(dataFolder(root), env);
+  const shown = shownSettings(written, given);
+  expect(settings.cluster.failuresMax).toBe(5);
+  expect(shown.cluster).toEqual({ probesMax: 8, failuresMax: 5 });
+  expect(shown.wire).toEqual({ flowWindowBytes: 2 ** 21 });
+  expect(shown.state).toEqual({ url: '' });
+  expect(shown).not.toHaveProperty('operations');
 });
 
 const withVariables = (env: NodeJS.ProcessEnv) => readSettings(dataFolder('/nonexistent'), env);

@@ -236,41 +236,29 @@ export const settingsSections = {
   network: networkSettings,
 } as const;
 
-/** The most used settings, with which the reference begins. */
-export const mostUsedSettings: readonly string[] = Object.entries({
-  cloud: ['logLevel', 'devices', 'replicas', 'workers', 'drainAfterMs'],
-  storage: ['reserveBytes', 'indexFolder'],
-  replicator: ['copyBytesPerSecond', 'orphanKeepMs'],
-  proxy: ['requestLogBytesMax', 'requestLogKeepMs'],
-  s3: ['region', 'baseDomains', 'websiteDomains', 'staleUploadMs'],
-  gateway: ['cacheBytes'],
-  api: ['tls', 'certificateFile', 'keyFile', 'publicHost', 'publicUrl', 'trustedProxies'],
-  journal: ['auditKeepDays'],
-  identity: ['tokenLifetimeS', 'lockoutFailuresMax'],
-  volume: ['volumesPerProject', 'gigabytesPerProject'],
-  compute: ['accelerator', 'cpuRatio', 'memoryPercent'],
-  network: ['outsideAccess', 'guestRanges', 'externalRange', 'physicalNetworks', 'dnsServers'],
-}).flatMap(([section, names]) => names.map((name) => `${section}.${name}`));
-
 export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>;
 
 /**
  * Members share `settings.yaml`. A value in `settings.local.yaml` replaces it on this machine, and
- * a variable replaces both. `draft` takes the place of `settings.yaml`.
+ * a variable replaces both. `draft` takes the place of `settings.yaml`. `given` has the
+ * `SECTION.NAME` of each setting that one of the three has set.
  */
 export function examineFolder(
   folder: DataFolder,
   env = process.env,
   draft?: unknown,
-): ExaminedSettings<typeof settingsSections> {
+): ExaminedSettings<typeof settingsSections> & { readonly given: ReadonlySet<string> } {
   const doubts: string[] = [];
   const variables = settingsIn(env, settingsSections, doubts);
   const memoryBytes = usableMemoryBytes();
   let merged: unknown = defaultsWithin(memoryBytes, settingsSections);
+  const given = new Set(keysOf(variables));
   const read = (document: unknown) => {
-    merged = overlaid(merged, nested(migrateSettings(document ?? {})));
+    const ofFile = nested(migrateSettings(document ?? {}));
+    merged = overlaid(merged, ofFile);
     // The file's own errors count even where a variable replaces the value.
     parseSettings(settingsSections, merged);
+    for (const key of keysOf(ofFile)) given.add(key);
   };
   const paths = [folder.path('settings.yaml'), folder.path('settings.local.yaml')];
   if (draft !== undefined) naming(paths.shift() ?? '', read)(draft);
@@ -282,8 +270,13 @@ export function examineFolder(
     settingsSections,
     overlaid(ofFiles.written, variables),
   );
-  return { settings: checked(settings), written, doubts: [...ofFiles.doubts, ...doubts] };
+  return { settings: checked(settings), written, given, doubts: [...ofFiles.doubts, ...doubts] };
 }
+
+const keysOf = (document: unknown): string[] =>
+  Object.entries(document ?? {}).flatMap(([section, values]) =>
+    Object.keys(values ?? {}).map((name) => `${section}.${name}`),
+  );
 
 /** `key` is `SECTION.NAME`. */
 export function writtenAt(

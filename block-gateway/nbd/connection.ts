@@ -77,7 +77,7 @@ export class Connection implements MovableConnection {
           new Failure(
             'invalid',
             'nbd-handshake-slow',
-            'The NBD handshake timed out. Reconnect, or raise gateway.handshakeTimeoutMs',
+            'The NBD handshake timed out. Check the network, and reconnect',
           ),
         ),
       );

@@ -119,7 +119,7 @@ export class OpenVolumes {
 
   private begin(id: string): Held {
     if (this.held.size >= this.options.settings.openVolumesMax) {
-      const message = 'Too many volumes are open. Detach some, or raise gateway.openVolumesMax';
+      const message = 'Too many volumes are open. Detach some, or connect through another member';
       throw new Failure('busy', 'too-many-volumes', message, { facts: { open: this.held.size } });
     }
     const held: Held = {

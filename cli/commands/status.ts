@@ -273,7 +273,7 @@ function renderReclaim(reclaim: RepairSummary['reclaim']): string {
   const searched = ago === undefined ? 'no scan yet' : `last scan ${ago} s ago`;
   const due = reclaim.due === 0 ? '' : `, ${reclaim.due} of them due for deletion`;
   const kept = reclaim.condemned
-    ? `, ${reclaim.condemned} of them kept in case they are needed (replicator.orphanKeepMs)`
+    ? `, ${reclaim.condemned} of them kept in case they are needed`
     : '';
   const only = reclaim.mode === 'report' ? ' (report only)' : '';
   const blocked = reclaim.blocked === undefined ? '' : `; paused: ${reclaim.blocked}`;

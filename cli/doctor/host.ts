@@ -44,7 +44,7 @@ export async function speedWarnings({
   }
   if (inUserspace !== '')
     warnings.push(
-      `Open vSwitch on ${inUserspace} uses the slower userspace datapath: check \`modprobe openvswitch\` and the setting network.datapath`,
+      `Open vSwitch on ${inUserspace} uses the slower userspace datapath: check \`modprobe openvswitch\` there`,
     );
   return warnings;
 }

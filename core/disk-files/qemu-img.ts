@@ -79,7 +79,7 @@ export function qemuImgConverter(scratch: ScratchSpace, settings: ConverterSetti
   const stored = async <T>(conversion: Conversion, use: Use<T, FileConversion>): Promise<T> => {
     if (conversion.diskBytes > settings.convertBytesMax)
       throw refused(
-        `its disk is larger than ${settings.convertBytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
+        `its disk is larger than ${settings.convertBytesMax} bytes. Use the raw format`,
       );
     return await scratch.within(
       `${conversion.id}.image`,
@@ -207,9 +207,7 @@ export async function writeFile(
     for await (const chunk of bytes) {
       signal?.throwIfAborted();
       if (at + lengthOfRun(chunk) > bytesMax)
-        throw refused(
-          `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax, or for a volume gateway.importBytesMax`,
-        );
+        throw refused(`its file is larger than ${bytesMax} bytes. Use the raw format`);
       // Zeros are left as holes. A write that fills the disk is short, and only the next one fails.
       if (typeof chunk !== 'number' && !isZero(chunk))
         for (let done = 0; done < chunk.length;)
@@ -323,7 +321,7 @@ async function endOf(child: ChildProcess): Promise<void> {
           new Failure(
             'busy',
             'conversion-aborted',
-            `qemu-img aborted the image conversion: ${complaint.slice(0, 300).trim()}. Retry, or raise image.convertMemoryBytesMax`,
+            `qemu-img aborted the image conversion: ${complaint.slice(0, 300).trim()}. Retry, or convert the file to the raw format yourself`,
           ),
         );
       else

@@ -108,7 +108,7 @@ function derive(password: string, salt: Uint8Array, parameters: Parameters): Pro
           new Failure(
             'bug',
             'scrypt-failed',
-            'Password hashing failed. Check free memory and identity.passwordCostLog2',
+            'Password hashing failed. Check that the machine has free memory',
             { cause: error },
           ),
         );

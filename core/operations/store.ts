@@ -174,7 +174,7 @@ export class OperationStore {
       throw new Failure(
         'closed',
         'lease-lost',
-        'Another control plane has taken over this operation. If this happens often, raise operations.leaseMs',
+        'Another control plane has taken over this operation. If this happens often, check the load of the controller and its database',
         {
           facts: { operation: lease.id },
         },

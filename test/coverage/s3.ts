@@ -42,7 +42,7 @@ const notes: Readonly<Record<string, string>> = {
   PutBucketVersioning: "MinIO's excluded prefixes work; MFA delete is refused",
   PutBucketWebsite: 'served at an origin of its own',
   PutObject:
-    'storage classes are those of the setting `s3.storageClasses`; `x-amz-write-offset-bytes` is refused',
+    'the storage classes are `STANDARD`, `REDUCED_REDUNDANCY`, `STANDARD_IA`, `ONEZONE_IA`, `INTELLIGENT_TIERING` and `GLACIER_IR`; `x-amz-write-offset-bytes` is refused',
   RenameObject: 'directory buckets only',
   RestoreObject: 'nothing is archived: 403 InvalidObjectState',
   SelectObjectContent: 'closed to new customers at Amazon',

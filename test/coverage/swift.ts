@@ -107,7 +107,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
   works('Dynamic large objects', 'one range at a time, as upstream'),
   works(
     'tempurl',
-    'sha1, sha256, sha512 (`swift.digests`), hex and base64, prefix, IP range, ISO 8601, filename, inline, keys of accounts and containers, header lists',
+    'sha1, sha256, sha512, hex and base64, prefix, IP range, ISO 8601, filename, inline, keys of accounts and containers, header lists',
   ),
   partly(
     'formpost',
@@ -169,10 +169,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
     'gatekeeper, catch_errors, proxy_logging',
     'removal of internal headers, X-Trans-Id(-Extra), access log',
   ),
-  works(
-    'etag_quoter',
-    'X-Account-Rfc-Compliant-Etags, X-Container-Rfc-Compliant-Etags; `swift.etagsQuoted` by default',
-  ),
+  works('etag_quoter', 'X-Account-Rfc-Compliant-Etags, X-Container-Rfc-Compliant-Etags'),
   works('name_check', 'forbidden characters, length, pattern, where `swift.pipeline` names it'),
   missing('xprofile', '', 'use Node’s profiler: `node --cpu-prof`'),
 ];

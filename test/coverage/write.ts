@@ -2,7 +2,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { renderSettingsReference } from '#common';
-import { mostUsedSettings, settingsSections } from '#server/settings';
+import { operatorSettings } from '#server/operator-settings';
+import { settingsSections } from '#server/settings';
 import { program } from '../../cli/program.ts';
 import { renderCommands } from './commands.ts';
 import { renderMetrics } from './metrics.ts';
@@ -16,5 +17,5 @@ fs.writeFileSync(join(docs, 'metrics.md'), renderMetrics());
 fs.writeFileSync(join(docs, 'user/permissions.md'), renderPermissions());
 fs.writeFileSync(
   join(docs, 'settings.md'),
-  renderSettingsReference(settingsSections, mostUsedSettings),
+  renderSettingsReference(settingsSections, operatorSettings),
 );

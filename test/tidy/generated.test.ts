@@ -3,7 +3,8 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { renderSettingsReference } from '#common';
-import { mostUsedSettings, settingsSections } from '#server/settings';
+import { operatorSettings } from '#server/operator-settings';
+import { settingsSections } from '#server/settings';
 import { program } from '../../cli/program.ts';
 import { renderCommands } from '../coverage/commands.ts';
 import { renderMetrics } from '../coverage/metrics.ts';
@@ -21,4 +22,4 @@ test('docs/metrics.md is up to date', () => expect(page('metrics.md')).toBe(rend
 test('docs/user/permissions.md is up to date', () =>
   expect(page('user/permissions.md')).toBe(renderPermissions()));
 test('docs/settings.md is up to date', () =>
-  expect(page('settings.md')).toBe(renderSettingsReference(settingsSections, mostUsedSettings)));
+  expect(page('settings.md')).toBe(renderSettingsReference(settingsSections, operatorSettings)));

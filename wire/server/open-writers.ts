@@ -32,7 +32,7 @@ export class OpenWriters {
       throw new Failure('unreachable', 'node-leaving', message);
     }
     if (this.writers.size >= this.writersMax) {
-      const message = 'Too many concurrent blob writes. Retry, or raise wire.blobWritersMax';
+      const message = 'Too many concurrent blob writes. Retry later';
       throw new Failure('busy', 'too-many-waiting', message);
     }
     if (this.writers.has(id)) {

@@ -50,7 +50,7 @@ export async function listenSockets(parts: ListenParts): Promise<Listener> {
   if ('path' in address) await listenPrivately(server, address.path);
   else await (parts.net ?? systemNet).listen(server, address);
   server.on('error', (error) => log.error({ err: error }, 'a listener for nodes failed'));
-  server.on('drop', () => log.warn('rejected a node connection: wire.connectionsMax reached'));
+  server.on('drop', () => log.warn('rejected a node connection: too many are open'));
   const bound = server.address();
   const port = typeof bound === 'object' && bound !== null ? bound.port : 0;
   return {

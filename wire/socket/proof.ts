@@ -65,7 +65,7 @@ export class Proof {
     const { collected } = this;
     if (!collected.subarray(0, magic.length - 1).equals(magic.subarray(0, -1))) {
       const message =
-        'The peer does not speak the storage protocol. Check its address and wire.transport';
+        'The peer does not speak the storage protocol. Check its address, and that both machines have the same settings';
       throw new Failure('invalid', 'bad-message', message);
     }
     const version = collected[magic.length - 1];

@@ -274,6 +274,6 @@ export function contended(): Failure {
 }
 
 export function tooManyPins(count: number): Failure {
-  const message = 'The volume has too many snapshots. Delete some, or raise gateway.snapshotsMax';
+  const message = 'The volume has too many snapshots. Delete some of them';
   return new Failure('busy', 'too-many-snapshots', message, { facts: { count } });
 }

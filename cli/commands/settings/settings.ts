@@ -15,18 +15,21 @@ export function settingsCommand(): Command {
   const show = cloudCommand('show', 'print the effective settings, including defaults').action(
     async (options: OutputOptions) => {
       const { examineFolder } = await import('#server/settings');
-      const settings = withoutSecrets(examineFolder(folderOf(options)).written);
+      const { shownSettings } = await import('#server/operator-settings');
+      const { written, given } = examineFolder(folderOf(options));
+      const settings = withoutSecrets(shownSettings(written, given));
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');
       printDocument(stringify(settings).trimEnd());
     },
   );
   const reference = new Command('reference')
-    .description('print the reference page of all settings, as Markdown')
+    .description('print the reference page of the settings, as Markdown')
     .action(async () => {
-      const { mostUsedSettings, settingsSections } = await import('#server/settings');
+      const { operatorSettings } = await import('#server/operator-settings');
+      const { settingsSections } = await import('#server/settings');
       const { renderSettingsReference } = await import('#common/settings-reference');
-      print(renderSettingsReference(settingsSections, mostUsedSettings).trimEnd());
+      print(renderSettingsReference(settingsSections, operatorSettings).trimEnd());
     });
   const change = async (options: OutputOptions, name: string, value?: string) => {
     const outcome = await changeSettings(options, { [name]: value });

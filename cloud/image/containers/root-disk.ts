@@ -112,5 +112,5 @@ export const unpackFailure = (cause: string): Failure =>
   new Failure(
     'invalid',
     'conversion-failed',
-    `The container image cannot be unpacked: ${cause}. Upload a tar archive of one image or root file system, within image.containerBytesMax`,
+    `The container image cannot be unpacked: ${cause}. Upload a tar archive of one image or root file system, or a smaller one if it ran out of space`,
   );

@@ -241,4 +241,4 @@ export function problemsOf(
 }
 
 const silence = (address: string): string =>
-  `the tunnel endpoint ${address} is unreachable, so its servers cannot reach other hosts. Remedy: connect the NICs named by network.tunnelNic on all machines to one network; between members without it, open the UDP port network.tunnelPort`;
+  `the tunnel endpoint ${address} is unreachable, so its servers cannot reach other hosts. Remedy: connect the NICs named by network.tunnelNic on all machines to one network; between members without it, open the UDP port of the tunnels, by default 4799`;

@@ -65,6 +65,6 @@ export async function configsOfServer(core: StackCore, projectId: string, server
 function checkSize({ settings }: StackCore, bytes: unknown, remedy: string): void {
   if (Number(bytes) > settings.requestBytesMax)
     throw limitExceeded(
-      `The software deployments have more than ${settings.requestBytesMax} bytes (orchestration.requestBytesMax). ${remedy}`,
+      `The software deployments have more than ${settings.requestBytesMax} bytes. ${remedy}`,
     );
 }

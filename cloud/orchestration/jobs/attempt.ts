@@ -89,9 +89,9 @@ const jobValues = 10;
 const needsThread = new Error('The job needs a thread');
 
 const units: Readonly<Record<string, string>> = {
-  values: 'values (orchestration.requestValuesMax)',
-  bytes: 'bytes (orchestration.requestBytesMax)',
-  'processor-time': 'ms of processor time (orchestration.requestProcessorMs)',
+  values: 'values',
+  bytes: 'bytes',
+  'processor-time': 'ms of processor time',
   memory: 'bytes of memory',
 };
 

@@ -120,6 +120,6 @@ export function chargeResponse<T extends object>(core: StackCore, part: T): T {
   const { bytesMax } = budget.limits;
   if (budget.used.bytes <= bytesMax) return part;
   throw limitExceeded(
-    `The response would have more than ${bytesMax} bytes (orchestration.requestBytesMax). Request fewer stacks or resources at a time.`,
+    `The response would have more than ${bytesMax} bytes. Request fewer stacks or resources at a time.`,
   );
 }

@@ -154,7 +154,7 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   const after = next.names.length;
   const why =
     capacity < paid
-      ? 'exceed the limits of a stack (orchestration.resourcesPerStack, orchestration.requestBytesMax)'
+      ? 'exceed the limits of a stack on its resources and their size'
       : `cost more than ${textOf(at(properties, 'hourly_price_max') ?? '')} an hour`;
   const limit =
     after === desired.names.length ? '' : `, since ${desired.names.length} would ${why}`;

@@ -86,7 +86,7 @@ export const resourcesMax = 1_000;
 
 export const tooManyResources = (max: number): Failure =>
   limitExceeded(
-    `Maximum resources per stack exceeded: a stack and its nested stacks may have ${max} (orchestration.resourcesPerStack).`,
+    `Maximum resources per stack exceeded: a stack and its nested stacks may have ${max}.`,
   );
 
 const resourceValues = 30;

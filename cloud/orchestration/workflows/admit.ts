@@ -73,13 +73,13 @@ async function sizeRefusal({ core, stack, records }: StackView, grown: readonly 
   const [valuesMax, bytesMax] = [requestValuesMax / 2, 2 * requestBytesMax];
   if (totalOf([...records.map(sizeOf), ...grown]).values > valuesMax)
     return limitExceeded(
-      `The properties of the stack's resources have more than ${valuesMax} values (half of orchestration.requestValuesMax). Split the stack.`,
+      `The properties of the stack's resources have more than ${valuesMax} values. Split the stack.`,
     );
   const stored = await treeBytesOf(tx, (await rootOf(tx, stack)).id);
   return stored + storedBytesPerByte * totalOf(grown).bytes <= bytesMax
     ? undefined
     : limitExceeded(
-        `The resources of the stack and its nested stacks take more than ${bytesMax} bytes to store (twice orchestration.requestBytesMax). Split the stack.`,
+        `The resources of the stack and its nested stacks take more than ${bytesMax} bytes to store. Split the stack.`,
       );
 }
 

@@ -81,7 +81,7 @@ async function withQemu<T>(
     throw new Failure(
       'invalid',
       'bad-settings',
-      `QEMU cannot provide the CPU model ${cpu.split(',')[0]} with ${accelerator}: ${reason}. Check compute.cpuModels, compute.cpuModelExtraFlags and compute.accelerator`,
+      `QEMU cannot provide the CPU model ${cpu.split(',')[0]} with ${accelerator}: ${reason}. Check compute.cpuModels, compute.accelerator and any extra CPU flags in the settings`,
     );
   } finally {
     child.kill('SIGKILL');

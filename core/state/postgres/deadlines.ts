@@ -33,7 +33,7 @@ export async function enterInTime(gate: Gate, timeoutMs: number): Promise<void> 
     let hasExpired = false;
     const timer = systemClock.after(waitMs, () => {
       hasExpired = true;
-      const message = `No PostgreSQL connection or lock became free within ${waitMs} ms. Check the database server, or raise state.connectionsMax`;
+      const message = `No PostgreSQL connection or lock became free within ${waitMs} ms. Check the load of the database server`;
       reject(new Failure('busy', 'state-overloaded', message));
     });
     gate

@@ -12,7 +12,7 @@ const contended: Meaning = ['busy', contendedCode, 'Retry the request'];
 const expired: Meaning = [
   'busy',
   'transaction-expired',
-  'Retry, or raise state.transactionTimeoutMs',
+  'Retry, and check the load of the database server',
 ];
 const badText: Meaning = ['invalid', 'bad-text', 'Use UTF-8 text without NUL characters'];
 const away: Meaning = ['unreachable', 'state-away', 'Check the database server and state.url'];
@@ -55,7 +55,7 @@ const meanings: Readonly<Record<string, Meaning>> = {
   '40001': contended,
   '40P01': contended,
   '42501': noPrivilege,
-  '53': ['busy', 'state-overloaded', "Raise the server's limit, or lower state.connectionsMax"],
+  '53': ['busy', 'state-overloaded', "Raise the database server's limit"],
   '53100': ['busy', 'disk-full', 'Free disk space on the database server'],
   '55P03': contended,
   '57': away,

@@ -112,7 +112,7 @@ it("reports the server's reason and a remedy at the first start", async (context
   await admin(`create role ${name} login; revoke create on schema public from public`);
   await refused(asGuest, /permission denied for schema public.*OWNER TO/);
   await admin(`alter role ${name} connection limit 0`);
-  await refused(asGuest, /too many connections.*connectionsMax/);
+  await refused(asGuest, /too many connections.*Raise the database server/);
   await refused(`${url}?sslmode=verify-full`, /does not support SSL/);
 });
 

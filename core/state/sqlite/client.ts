@@ -105,7 +105,7 @@ export class SqliteClient {
         new Failure(
           'busy',
           'too-many-waiting',
-          'Too many statements are queued for the database. Retry later, or raise state.waitingMax',
+          'Too many statements are queued for the database. Retry later',
           { facts },
         ),
       );

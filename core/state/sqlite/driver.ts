@@ -161,7 +161,7 @@ function expiredFailure(): Failure {
   return new Failure(
     'busy',
     'transaction-expired',
-    'The database transaction timed out. Retry, or raise state.transactionTimeoutMs',
+    'The database transaction timed out. Retry, and check the disk of the data folder',
   );
 }
 

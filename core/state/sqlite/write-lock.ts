@@ -33,7 +33,7 @@ export class SqliteWriteLock {
         new Failure(
           'busy',
           'too-many-waiting',
-          'Too many transactions are queued for the database. Retry later, or raise state.waitingMax',
+          'Too many transactions are queued for the database. Retry later',
           { facts },
         ),
       );

@@ -27,7 +27,7 @@ export async function refuseTooManyTargets(
     .execute();
   if (targets.length > limit)
     throw volumeFailure('over-quota', {
-      why: `The project already has ${limit} iSCSI targets, which is the limit (volume.iscsiExportsPerProject). Delete an export or attachment, or use NBD.`,
+      why: `The project already has ${limit} iSCSI targets, which is the limit. Delete an export or attachment, or use NBD.`,
     });
 }
 

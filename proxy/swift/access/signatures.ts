@@ -34,5 +34,5 @@ export function digestProblem(
   allowed: readonly string[],
 ): string | undefined {
   if (allowed.includes(digest)) return undefined;
-  return `the digest ${digest} is disabled by swift.digests; sign with one of: ${allowed.join(' ')}`;
+  return `the digest ${digest} is disabled in this cloud; sign with one of: ${allowed.join(' ')}`;
 }

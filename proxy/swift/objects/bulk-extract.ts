@@ -129,10 +129,7 @@ class Extraction {
     if (cut <= 0 || cut === path.length - 1) return;
     const { extractFilesMax } = this.services.swift;
     if (extractFilesMax > 0 && this.created >= extractFilesMax)
-      throw refusal(
-        'bad-request',
-        `The archive has more than ${extractFilesMax} files. Split it, or raise swift.extractFilesMax.`,
-      );
+      throw refusal('bad-request', `The archive has more than ${extractFilesMax} files. Split it.`);
     const target = {
       account: this.request.path.account,
       container: path.slice(0, cut),
