@@ -17,6 +17,7 @@ import { type Exchange, singleChunk } from '../exchange.ts';
 import { proxySettings } from '../settings.ts';
 import { createAdmission } from './admission.ts';
 import { RequestTicket } from './request-ticket.ts';
+import { runningMax } from './tenant-queues.ts';
 
 const mib = 1024 * 1024;
 
@@ -98,7 +99,7 @@ test('a tenant never waits while it is alone, also after another has left', asyn
 });
 
 test.each([
-  ['small writes start together', 4096, 48],
+  ['small writes start together', 4096, runningMax],
   ['large chunks start four at a time', mib, 4],
 ])('beside another tenant %s, and the other does not wait', async (_, bytes, running) => {
   const { flood, rounds, visit } = await createWorld();
@@ -140,7 +141,7 @@ test('busy tenants get equal shares, whatever their connections', async () => {
 test('stuck requests do not hold up their tenant, and the wait is reported', async () => {
   const { flood, rounds, pass, visit, ticketOf } = await createWorld();
   await visit('quiet');
-  await flood('busy', 48);
+  await flood('busy', runningMax);
   const { ticket, exchange } = await ticketOf('busy');
   const waiting = ticket.begin();
   await rounds(10);
@@ -203,7 +204,7 @@ test('anonymous clients are a tenant for each bucket that exists', async () => {
 test('requests to no bucket are queued, and leave a project alone', async () => {
   const { flood, rounds, ticketOf } = await createWorld();
   const { ticket } = await ticketOf(undefined, 'invented');
-  await flood(undefined, 48);
+  await flood(undefined, runningMax);
   expect(ticket.begin()).toBeInstanceOf(Promise);
   const started = await flood('busy', 1000);
   await rounds(1);

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '#common';
 
 /** Enough small writes to share a sync, and few enough for a short turn of the event loop. */
-export const runningMax = 48;
+export const runningMax = 40;
 export const runningBytesMax = 1024 * 1024;
 /** An older step no longer counts: it is waiting for a lock, a slow disk or another region. */
 const countedMsMax = 100;
