@@ -17,7 +17,7 @@ import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start/start-check';
 import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
-import { consumersText, fillText, keyExportLines } from '../status-summary.ts';
+import { consumersText, fillText, keyExportLines, survivalLines } from '../status-summary.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
 import { hostNameFindings, speedWarnings } from './host.ts';
 import { singleFailures } from './machines.ts';
@@ -166,8 +166,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
   for (const warning of [
     ...(await speedWarnings(status)),
     ...status.notes,
-    ...singleFailures(status),
-    ...keyExportLines(status),
+    ...survivalWarnings(status),
   ])
     warn?.(warning);
   for (const plan of await ringAdvice(folder, status)) warn?.(plan, 'note');
@@ -188,6 +187,15 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
   const scans = await scanDocuments(folder);
   if (mayHaveOldDocuments(folder)) for (const warning of documentWarnings(scans)) warn?.(warning);
   return [...problems, ...documentFindings(scans)];
+}
+
+/** In the words of `status`. */
+function survivalWarnings(status: CloudStatus): string[] {
+  const key = keyExportLines(status);
+  const [verdict, ...remedies] = survivalLines(status).filter((line) => !key.includes(line));
+  if (status.machines.length > 1 || verdict === undefined)
+    return [...singleFailures(status), ...key];
+  return [[`resilience: ${verdict}`, ...remedies].join('. '), ...key];
 }
 
 async function findOwnerless(folder: DataFolder): Promise<readonly string[]> {

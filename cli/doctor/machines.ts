@@ -100,9 +100,10 @@ function renderRedundancy({
   repair,
 }: RedundancyStatus): string[] {
   if (degraded === 0) return [];
+  const share = (count: number) => `${Math.ceil((100 * count) / partitions)} %`;
   const progress =
     repair === null ? '' : `; repairing ${repair.devices.join(', ')}: ${repair.done} done`;
   return [
-    `${degraded} of ${partitions} partitions lack a replica, ${unavailable} lack a quorum${progress}.`,
+    `${share(degraded)} of the data lacks a replica, and ${share(unavailable)} is unavailable${progress}.`,
   ];
 }

@@ -63,7 +63,7 @@ export function sharedDriveNotes(map: ClusterMap, lines: Lines): string[] {
     const drives = disk?.drives.map(({ path }) => path).join(', ') || disk?.mountPoint;
     const remedy = canMove ? advice('rebalance', {}) : advice('add-disk', { there });
     return printable(
-      `Devices ${ids.map(deviceName).join(', ')}${there} are on one disk${drives ? ` (${drives})` : ''}, which holds several replicas of ${crowdingOf(ring, [ids])} of ${ring.partitionCount} partitions. To survive its loss, ${remedy}`,
+      `Devices ${ids.map(deviceName).join(', ')}${there} are on one disk${drives ? ` (${drives})` : ''}, which holds several replicas of ${Math.ceil((100 * crowdingOf(ring, [ids])) / ring.partitionCount)} % of the data. To survive its loss, ${remedy}`,
     );
   });
 }
