@@ -11,8 +11,8 @@ export type { VolumeThreadsOptions } from './threads/volume-threads.ts';
 export { offerVolumeWorker } from './threads/volume-worker.ts';
 export { type BackupCalls, backupCalls } from './volumes/backups/backup-calls.ts';
 export type { BackupRecord, BackupStore, RestoreRequest } from './volumes/backups/backup-types.ts';
-export type { HolderCalls } from './volumes/holder/holder-calls.ts';
 export type { ReportVolumes } from './volumes/holder/reports.ts';
+export type { HolderCalls } from './volumes/holder/router.ts';
 export type { IndexEntry, IndexPage } from './volumes/index-rows.ts';
 export { indexTable as volumeIndexTable } from './volumes/index-rows.ts';
 export { type VolumeExportsOptions, volumeExports } from './volumes/nbd-exports.ts';
@@ -20,10 +20,10 @@ export { volumeReferrers } from './volumes/references.ts';
 export type {
   Attachment,
   AttachmentCredentials,
-  SnapshotInfo,
   VolumeInfo,
   VolumeService,
 } from './volumes/service.ts';
+export type { SnapshotInfo } from './volumes/snapshot-types.ts';
 export type { BlobHolds, StoredBlob, StoredBytes } from './volumes/stored-bytes.ts';
 export type { VolumeCopy } from './volumes/verify/repair-segments.ts';
 export { VolumeContents } from './volumes/verify/volume-contents.ts';

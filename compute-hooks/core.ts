@@ -19,7 +19,7 @@ import type {
   ServerVolumes,
   ServiceCalls,
 } from './neighbours.ts';
-import { quotaDeclarations } from './quotas.ts';
+import { quotaDeclarations } from './quota-declarations.ts';
 import type { DirectMigration } from './remote/direct-migration.ts';
 import type { ComputeTables } from './tables.ts';
 

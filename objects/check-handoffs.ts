@@ -2,16 +2,13 @@
  * A release up to 0.5 may have handed off a Swift write that the primaries have yet to get. The row
  * that it replaced would win over it, if that were written again or deleted.
  */
-import type { RowRef } from '#quorum';
 import { readContainer } from './containers/read-container-row.ts';
 import type { ObjectContext } from './context.ts';
 import type { ObjectRef } from './object-service.ts';
 import type { ObjectRow } from './rows/object-row.ts';
-import { rewriteRow } from './rows/rewrite-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { NameVersions } from './versions/name-versions.ts';
 import { versioningOf } from './versions/versioning.ts';
-import type { ContainerName } from './work-index.ts';
 
 /** False if no write that replaces this row can have been handed off. */
 export async function mayBeHandedOff(
@@ -36,15 +33,4 @@ export async function checkHandoffsIfNeeded(context: ObjectContext, ref: ObjectR
     if (top !== undefined && top.version.legacy !== true) return;
   }
   await checkHandoffs(context, ref);
-}
-
-/** Rewrites an object's row, so that no failed completion of an upload can still take effect. */
-export async function supersedeCompletions(
-  context: Pick<ObjectContext, 'tables'>,
-  object: RowRef,
-  container: ContainerName | undefined,
-): Promise<void> {
-  const present = container && (await readContainer(context, container));
-  if (present?.strictOnly !== true) await context.tables.get(object, { checksHandoffs: true });
-  await rewriteRow(context.tables, object);
 }

@@ -10,17 +10,17 @@ import type { ReadLeases } from './blobs/read-leases.ts';
 import type { SpareBodyMemory } from './blobs/spare-body-memory.ts';
 import type { FrameReader } from './compression/frame-reader.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
-import type { RecentHoldings } from './containers/container-holdings.ts';
+import type { Container, Holdings } from './containers/container-service.ts';
 import type { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectEncryption } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { ContainerFences } from './epochs/container-fences.ts';
 import type { ListingQueue } from './listing-queue.ts';
+import type { DeleteOptions, DeleteOutcome, ObjectRef } from './object-service.ts';
 import type { RecodeQueue } from './recoding/recode-queue.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
-import type { DeletionGroups } from './versions/deletion-groups.ts';
 import type { UnfinishedChanges } from './versions/unfinished-changes.ts';
 import type { Headroom } from './walker/headroom.ts';
 
@@ -45,7 +45,8 @@ export interface ObjectContext {
   readonly settings: ObjectSettings;
   readonly cache: ContainerCache;
   readonly changed: ChangedContainers;
-  readonly holdings: RecentHoldings;
+  /** A `RecentHoldings`. */
+  readonly holdings: { of(context: ObjectContext, container: Container): Promise<Holdings> };
   readonly shardMaps: ShardMaps;
   readonly garbage: DeletionQueue;
   readonly reads: ReadLeases;
@@ -54,7 +55,10 @@ export interface ObjectContext {
   readonly headroom: Headroom;
   readonly unfinished: UnfinishedChanges;
   readonly locks: Locks;
-  readonly deletions: DeletionGroups;
+  /** A `DeletionGroups`. */
+  readonly deletions: {
+    delete(context: ObjectContext, ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome>;
+  };
   readonly listings: ListingQueue;
   readonly regions: RegionHooks;
   /** The budget of `spareBodyBytes`, shared between accounts. */

@@ -31,17 +31,14 @@ import { type ImportHost, sourceFailure } from './import/import-service.ts';
 import { findAtDestination } from './import/send-back.ts';
 import { withImports } from './import/with-imports.ts';
 import { ListingQueue } from './listing-queue.ts';
-import type { ObjectService } from './object-service.ts';
+import type { ObjectService } from './object-store.ts';
 import { createObjects } from './objects.ts';
 import { Quotas } from './quotas/quotas.ts';
 import { Conversions } from './recoding/conversions.ts';
 import { RecodeQueue } from './recoding/recode-queue.ts';
 import { createRecords } from './records.ts';
-import {
-  RegionHooks,
-  withRegionalContainers,
-  withRegionalObjects,
-} from './regions/region-hooks.ts';
+import { RegionHooks } from './regions/region-hooks.ts';
+import { withRegionalContainers, withRegionalObjects } from './regions/region-routing.ts';
 import type { OpenReplication } from './replication/replication-service.ts';
 import { VersionCopies } from './replication/version-copies.ts';
 import { withoutReplication } from './replication/without-replication.ts';

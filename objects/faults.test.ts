@@ -16,7 +16,7 @@ import { DeletionQueue } from './blobs/deletion-queue.ts';
 import type { Container } from './containers/container-service.ts';
 import { createObjectService } from './create-service.ts';
 import { patterned } from './object-service.contract.ts';
-import type { ObjectService } from './object-service.ts';
+import type { ObjectService } from './object-store.ts';
 import { objectSettings } from './settings.ts';
 import { createMemoryCluster, type MemoryCluster } from './testing/memory-cluster.ts';
 

@@ -6,10 +6,11 @@
  * check quotas. The calls in the other direction are the hooks in `replication/DESIGN.md`.
  */
 
-export { disksForLength, layoutFor } from './blobs/blob-layout.ts';
+export { layoutFor } from './blobs/blob-layout.ts';
 export { borrowedField } from './blobs/blob-shares.ts';
 export { uploadDeadline } from './blobs/body-writer.ts';
 export { codeForLength } from './blobs/coding-policies.ts';
+export { disksForLength } from './blobs/layout-disks.ts';
 export { readBlobs } from './blobs/stored-object.ts';
 export { checkHandoffsIfNeeded } from './check-handoffs.ts';
 export { mayCompress } from './compression/may-compress.ts';
@@ -126,12 +127,7 @@ export { typedRow } from './rows/typed-row.ts';
 export { publicVersionId } from './rows/version-block.ts';
 export { containerAt } from './shards/shard-map.ts';
 export { updateObject } from './update-object.ts';
-export {
-  changeVersions,
-  type Decision,
-  discardVersion,
-  type VersionChange,
-} from './versions/change-versions.ts';
+export { changeVersions, type Decision, discardVersion } from './versions/change-versions.ts';
 export { checkLock, findLockViolation, overrideOf } from './versions/check-locks.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
 export { createdUs } from './versions/history.ts';
@@ -139,6 +135,7 @@ export { insertVersion, reviseVersion } from './versions/insert-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';
 export { listVersionRows, listVersions } from './versions/list-versions.ts';
 export { NameVersions } from './versions/name-versions.ts';
+export type { VersionChange } from './versions/version-change.ts';
 export {
   applyPendingChange,
   type Entry,

@@ -5,16 +5,13 @@ export * from './accounts/census.ts';
 export { containerNames } from './accounts/count-account.ts';
 export { holdLifecycle, isLifecycleHeld, releaseLifecycle } from './backup/lifecycle-hold.ts';
 export { hasSettings } from './backup/settings-rows.ts';
-export {
-  builtInPolicyOf,
-  type CodingPolicy,
-  findBuiltInPolicy,
-} from './blobs/coding-policies.ts';
+export { builtInPolicyOf, findBuiltInPolicy } from './blobs/coding-policies.ts';
 export { ContainerRows } from './blobs/container-rows.ts';
 export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';
 export type { CompressionSaving } from './compression/count-saving.ts';
 export * from './conditions.ts';
 export { replicationField, syncToField } from './containers/check-bucket-change.ts';
+export type { ContainerName } from './containers/container-name.ts';
 export * from './containers/container-service.ts';
 export * from './containers/ended-links.ts';
 export {
@@ -44,11 +41,13 @@ export type { Invalidation } from './epochs/cache-invalidations.ts';
 export * from './expiry-queue.ts';
 export * from './failures.ts';
 export * from './fields.ts';
+export { importField } from './import/import-rows.ts';
 export * from './import/import-service.ts';
 export { importedTimeUs, originOf as importOriginOf } from './import/origin.ts';
 export { mayBeImported, withdrawnAtSource } from './import/send-back.ts';
 export * from './large-objects.ts';
 export * from './object-service.ts';
+export type * from './object-store.ts';
 export { quotaField } from './quotas/quota-limits.ts';
 export * from './quotas/quota-service.ts';
 export * from './quotas/rate-limits.ts';
@@ -68,6 +67,7 @@ export * from './rows/s3-acl.ts';
 export * from './rows/s3-fields.ts';
 export { storageClassField } from './rows/storage-class.ts';
 export { containerTable } from './rows/tables.ts';
+export type { CodingPolicy } from './settings.ts';
 export * from './settings.ts';
 export type { ContainerShards, ShardState } from './shards/container-shards.ts';
 export type { StageBody, StagedBody } from './stage-body.ts';

@@ -4,9 +4,10 @@
  * the original. A failure changes nothing.
  */
 import { sumOf } from '#common';
-import { type BlobLayout, disksForLength, hasLayout, layoutFor } from './blobs/blob-layout.ts';
+import { hasLayout, layoutFor } from './blobs/blob-layout.ts';
 import { uploadDeadline } from './blobs/body-writer.ts';
 import { codeForLength } from './blobs/coding-policies.ts';
+import { type BlobLayout, disksForLength } from './blobs/layout-disks.ts';
 import { checkHandoffs, mayBeHandedOff } from './check-handoffs.ts';
 import type { ObjectContext } from './context.ts';
 import { discardBlobs } from './discard-replaced.ts';

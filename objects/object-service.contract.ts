@@ -4,7 +4,8 @@ import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Failure } from '#common';
 import type { Container } from './containers/container-service.ts';
-import type { ObjectService, StoredObject } from './object-service.ts';
+import type { StoredObject } from './object-service.ts';
+import type { ObjectService } from './object-store.ts';
 
 export function md5Of(bytes: Buffer): string {
   return createHash('md5').update(bytes).digest('hex');

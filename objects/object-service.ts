@@ -1,31 +1,16 @@
-/** The interface of the object service, which the S3 and Swift APIs call. */
+/** The operations on objects, which the S3 and Swift APIs call. */
 import type { BlobRef, RowRef } from '#quorum';
-import type { AccountService } from './accounts/account-service.ts';
-import type { Census } from './accounts/census.ts';
-import type { PartitionKey } from './backup/settings-rows.ts';
-import type { CodingPolicy } from './blobs/coding-policies.ts';
-import type { CompressionSaving } from './compression/count-saving.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
-import type { ObjectContext } from './context.ts';
-import type { KeyStore } from './encryption/key-store.ts';
-import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
-import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
+import type { BodyKey } from './encryption/body-cipher.ts';
 import type { Fields } from './fields.ts';
-import type { ImportHost } from './import/import-service.ts';
-import type { AtDestination, Destination } from './import/send-back.ts';
-import type { QuotaClaim, QuotaService } from './quotas/quota-service.ts';
-import type { Conversions } from './recoding/conversions.ts';
-import type { Records } from './records.ts';
-import type { RegionHooks } from './regions/region-hooks.ts';
-import type { Replication } from './replication/replication-service.ts';
-import type { VersionCopies } from './replication/version-copies.ts';
-import type { Restores } from './restore/restores.ts';
+import type { QuotaClaim } from './quotas/quota-service.ts';
 import type { BodyBlob } from './rows/blob-entries.ts';
-import type { ContainerShards } from './shards/container-shards.ts';
-import type { StageBody, StagedBody } from './stage-body.ts';
-import type { ObjectTasks } from './tasks/object-tasks.ts';
-import type { UploadService } from './uploads/upload-service.ts';
-import type { WorkIndex } from './work-index.ts';
+
+/** The key for a write, and the fields to store with the object. */
+export interface WriteKey extends BodyKey {
+  readonly fields: Fields;
+  readonly encryptsMetadata?: boolean;
+}
 
 export interface ObjectRef {
   readonly container: Container;
@@ -341,63 +326,4 @@ export interface ObjectOperations {
 export interface ReadableObjects {
   readonly containers: Pick<ContainerService, 'open' | 'list'>;
   readonly objects: Pick<ObjectOperations, 'get'>;
-}
-
-/** The arguments of the functions in `for-replicator.ts`. */
-export interface ObjectInternals {
-  readonly context: ObjectContext;
-  /** Acts on this region's copy of a container, without involving its home region. */
-  readonly localContainers: ContainerService;
-  /** Loads the clients of import sources, once. */
-  importHost(): Promise<ImportHost>;
-}
-
-/** The object store. The S3 and Swift APIs parse a request, call this, and render the result. */
-export interface ObjectService {
-  readonly accounts: AccountService;
-  readonly containers: ContainerService;
-  readonly objects: ObjectOperations;
-  readonly uploads: UploadService;
-  /** The operations above check no quota. Those of `withQuotas` do. */
-  readonly quotas: QuotaService;
-  /** Provides the keys for encrypted writes. */
-  readonly encryption: ObjectEncryption;
-  readonly keys: KeyStore;
-  readonly workIndex: WorkIndex;
-  /** While true, the objects that a restore of the cloud has brought back do not expire. */
-  holdsExpiry(): boolean;
-  /** The erasure-coded storage policies. */
-  readonly codingPolicies: readonly CodingPolicy[];
-  readonly records: Records;
-  readonly shards: ContainerShards;
-  readonly replication: Replication;
-  readonly versions: VersionCopies;
-  readonly regions: RegionHooks;
-  readonly conversions: Conversions;
-  readonly restores: Restores;
-  readonly tasks: ObjectTasks;
-  /** The rows of `backup/settings-rows.ts`, as lines. */
-  readonly backup: {
-    exportSettings(partitions: AsyncIterable<PartitionKey>): AsyncIterable<string>;
-    importSettings(lines: AsyncGenerator<string, void>): Promise<number>;
-  };
-  /** The body needs quota while it arrives, and is deleted when `use` ends. */
-  withStagedBody<T>(request: StageBody, use: (body: StagedBody) => Promise<T>): Promise<T>;
-  /** Whether a version that may have been imported is to be sent (`import/send-back.ts`). */
-  findAtDestination(
-    version: { readonly container: Container; readonly info: ObjectInfo },
-    destination: Destination,
-  ): Promise<AtDestination>;
-  /** Of what is stored here, so the source of an import is not asked. */
-  countSaving(container: Container): Promise<CompressionSaving>;
-  createCensus(accountNames: () => Promise<readonly string[]>): Census;
-  /** Only for `replicator/`, and the imports that it drives. */
-  readonly internals: ObjectInternals;
-  readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive' | 'follow' | 'announce'>;
-  /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
-  endSoleCoordination(): Promise<void>;
-  /** For a worker without requests. True if closing it now would leave no work undone. */
-  prepareToEnd(): Promise<boolean>;
-  /** Waits a limited time for background deletions. */
-  close(): Promise<void>;
 }

@@ -20,7 +20,7 @@ import { withCurrentContainer } from './containers/current-container.ts';
 import { readInContainer } from './containers/read-container.ts';
 import type { ObjectContext } from './context.ts';
 import { deleteObject } from './delete-object.ts';
-import { type WriteKey, withoutEncryption } from './encryption/object-encryption.ts';
+import { withoutEncryption } from './encryption/object-encryption.ts';
 import { type Fields, noFields } from './fields.ts';
 import { checkName, findLive, infoOf, isRemovedByExpiry, missing } from './live-rows.ts';
 import { moveObject } from './move-object.ts';
@@ -34,6 +34,7 @@ import type {
   PutOutcome,
   VersionChoice,
   WriteConditions,
+  WriteKey,
 } from './object-service.ts';
 import { regionsOf } from './regions/bucket-regions.ts';
 import { stampFields } from './regions/stamps/stamp.ts';

@@ -2,7 +2,14 @@
 
 import { declareSettings, type SettingsOf } from '#common';
 import { fieldsOf, listOf } from '#common/setting-parsers';
-import type { CodingPolicy } from './blobs/coding-policies.ts';
+import type { Code } from '#quorum';
+
+export interface CodingPolicy {
+  readonly name: string;
+  readonly code: Code;
+  /** One device may hold several fragments of a blob, and its loss loses them all. */
+  readonly mayShareDevices: boolean;
+}
 
 export const parseCodingPolicies = listOf((text): CodingPolicy => {
   const form = /^([\w-]+)=([1-9]\d?)\+([1-9]\d?)(=shared)?$/;

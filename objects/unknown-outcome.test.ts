@@ -8,7 +8,7 @@ import type { Tables } from '#quorum';
 import type { Container } from './containers/container-service.ts';
 import { createObjectService } from './create-service.ts';
 import { readAll } from './object-service.contract.ts';
-import type { ObjectService } from './object-service.ts';
+import type { ObjectService } from './object-store.ts';
 import { storageClassField } from './rows/storage-class.ts';
 import { objectRef, partTable } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';

@@ -17,9 +17,9 @@ import { stampRevision } from './regions/stamps/local-writes.ts';
 import { type BodyBlob, decodeRowVersion, type ObjectRow, sameBlobs } from './rows/object-row.ts';
 import { objectValue } from './rows/object-value.ts';
 import { objectRef } from './rows/tables.ts';
-import type { VersionChange } from './versions/change-versions.ts';
 import { overrideOf } from './versions/check-locks.ts';
 import { changeVersion, versionMissing } from './versions/find-version.ts';
+import type { VersionChange } from './versions/version-change.ts';
 import { versioningOf } from './versions/versioning.ts';
 
 /** New blobs with the same content. */

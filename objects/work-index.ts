@@ -1,6 +1,7 @@
 /** The work index: the containers that each background job must visit, and its cursor. */
 import { Buffer } from 'node:buffer';
 import type { RowRef, RowValue } from '#quorum';
+import type { ContainerName } from './containers/container-name.ts';
 import type { Container } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
 import type { Page } from './fields.ts';
@@ -10,11 +11,6 @@ import { retryUnknownOutcome } from './rows/retry-unknown-outcome.ts';
 const workIndexTable = 'object-duty';
 /** Lifecycle rules are a way to empty full storage, and these rows are few. */
 const usesReserve = { frees: true };
-
-export interface ContainerName {
-  readonly account: string;
-  readonly name: string;
-}
 
 export interface WorkIndex {
   /** Idempotent. `kind` names the work, such as `lifecycle`. */

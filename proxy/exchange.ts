@@ -1,12 +1,10 @@
 /** The request and response types of the pipeline. */
-import type { IncomingHttpHeaders } from 'node:http';
 import type { BodySource } from '#objects';
-import type { AccessTrace } from './access/decision.ts';
+import type { AccessTrace, Sent } from './access/caller.ts';
 import type { Arrival } from './admission/find-payer.ts';
 import type { BodyPace, Ticket } from './admission/ticket.ts';
 import type { Identity } from './authenticator.ts';
 import type { Deletion } from './request-log/blocks.ts';
-import type { Delegation } from './s3/context.ts';
 
 export interface ExchangeBody extends BodySource {
   /** `Content-Length`; undefined for a chunked body. */
@@ -23,7 +21,7 @@ export interface ExchangeBody extends BodySource {
   readonly trailers?: readonly string[];
 }
 
-export interface Exchange {
+export interface Exchange extends Sent {
   readonly method: string;
   /** Not decoded. */
   readonly url: string;
@@ -31,21 +29,14 @@ export interface Exchange {
   readonly prefix?: string | undefined;
   /** The host name or the port selects the account, so no other account has this origin. */
   readonly hasOwnHost?: true;
-  /** Lower-case names; values as bytes (latin1). */
-  readonly headers: IncomingHttpHeaders;
   /** Name, value, name, value …, as received. */
   readonly rawHeaders: readonly string[];
   readonly body: ExchangeBody;
   /** `tx…`, included in every response and log line. */
   readonly transactionId: string;
   readonly startedMs: number;
-  /** The client: the other end of the connection, or the one that a trusted proxy names. */
-  readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
   /** The port at which the connection arrived. */
   readonly localPort?: number | undefined;
-  readonly secure: boolean;
-  /** Only on the requests of a task, which the process makes itself. */
-  readonly delegation?: Delegation;
   /** Waits until the request may start, or fails `busy`. A further call names a new sender. */
   admit?(arrival: Arrival): Ticket | Promise<Ticket>;
   /** Keeps the connection from being closed for room. False if the tenant has too many. */
@@ -54,14 +45,12 @@ export interface Exchange {
   keepAlive?(): void;
   /** Set by Swift, and shared with subrequests. */
   ticket?: Ticket | undefined;
-  /** How long the request has waited for its tenant's queue and rate limits. Absent if it has not. */
+  /** How long it has waited for its tenant's queue and rate limits. Absent if it has not. */
   queuedMs?: number;
   /** Set by Swift's dispatcher. Throws for a header that the route does not declare. */
   readonly checkHeader?: (name: string) => void;
   /** For the log; set after authentication. */
   account?: string;
-  /** The account and container, set once the path is parsed. */
-  addressed?: { readonly account: string; readonly container?: string; readonly object?: string };
   failure?: unknown;
   /** Set by the server, and shared with subrequests. */
   trace?: Trace;

@@ -7,11 +7,8 @@ import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
 import type { Blobs } from './blobs.ts';
 import { Core } from './core.ts';
 import { ErasureBlobs } from './erasure/erasure-blobs.ts';
-import {
-  FragmentLocator,
-  type FragmentPlacementOf,
-  fragmentPlacementOfRing,
-} from './erasure/fragment-locator.ts';
+import { FragmentLocator } from './erasure/fragment-locator.ts';
+import { type FragmentPlacementOf, fragmentPlacementOfRing } from './erasure/fragment-owners.ts';
 import { PolicyBlobs } from './erasure/policy-blobs.ts';
 import type { OpenFeed } from './feed/change-feed.ts';
 import type { FormerHashes } from './former-hashes.ts';

@@ -17,15 +17,22 @@ import { absentDevice } from './absent-device.ts';
 import { Epochs } from './epochs.ts';
 import { FailureDomains } from './failure-domains.ts';
 import { FormerRings } from './former-rings.ts';
-import type { ReplicaSet } from './gather.ts';
 import type { HybridClock } from './hybrid-clock.ts';
 import type { KeyHasher } from './key-hash.ts';
 import type { Placement } from './placement.ts';
+import type { ReplicaSet } from './replica.ts';
 import { Replica } from './replica.ts';
-import type { StreamLag } from './replica-streams.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { PingWorkers } from './threads/local-timeout.ts';
 import type { TimerWheel } from './timer-wheel.ts';
+
+/** The memory that a process's streams buffer for their slowest devices. */
+export interface StreamLag {
+  readonly streamBytesMax: number;
+  /** Above this total, a stream waits until all its devices have caught up or are dropped. */
+  readonly totalBytesMax: number;
+  totalBytes: number;
+}
 
 export interface CoreParts {
   readonly placement: Placement;

@@ -6,9 +6,10 @@
  * ensures that for primaries, and a `Dispersion` for handoffs. If the ring itself gives one machine
  * a majority, that machine alone can acknowledge.
  */
+
+import type { FragmentDevice } from '#ring';
 import { largestGroup, machineOf, redundantDomainsMin } from '#ring';
 import { type Code, fragmentsToWrite } from './erasure/code.ts';
-import type { FragmentDevice } from './erasure/fragment-ring.ts';
 import { thresholdsOf } from './quorum.ts';
 
 type DomainOf = (device: number) => unknown;

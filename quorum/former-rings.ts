@@ -3,7 +3,7 @@
  * blob until repair releases it, which may be at the end of the change. A deletion must reach them
  * too, or repair would copy the blob back, and it would keep its space until garbage collection.
  */
-import { fragmentPlacementOfRing, ownersOf } from './erasure/fragment-locator.ts';
+import { fragmentPlacementOfRing, ownersOf } from './erasure/fragment-owners.ts';
 import type { Placement } from './placement.ts';
 import type { RingLike } from './ring-placement.ts';
 

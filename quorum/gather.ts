@@ -3,19 +3,13 @@
 import { isFailure } from '#common';
 import { deviceSuspended, type ReplaceFailed } from './handoff.ts';
 import type { Quorum, ReplicaAnswer, ReplicaFailure, Verdict } from './quorum.ts';
+import type { ReplicaSet } from './replica.ts';
 import { afterGrace, type CallClass, type Replica } from './replica.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
 
 const slowFactor = 3;
 /** Replicas whose round trips differ by less count as equally near. */
 const nearMs = 5;
-
-/** The primaries of a key. During a move, the last `newcomers` of them are being filled. */
-export interface ReplicaSet extends ReadonlyArray<Replica> {
-  readonly newcomers?: number;
-  /** Further owners that receive what a quorum has accepted. They are not awaited. */
-  readonly nonVoting?: readonly Replica[];
-}
 
 export interface QuorumRequest<T> {
   readonly quorum: Quorum<unknown>;

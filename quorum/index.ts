@@ -21,7 +21,7 @@ export {
   type FragmentPlacementOf,
   fragmentPlacementOfRing,
   ownersOf,
-} from './erasure/fragment-locator.ts';
+} from './erasure/fragment-owners.ts';
 export type { FragmentDevice } from './erasure/fragment-ring.ts';
 export { ReedSolomon } from './erasure/reed-solomon.ts';
 export { decodeTrailer, encodeTrailer, trailerBytes } from './erasure/trailer.ts';

@@ -12,14 +12,6 @@ import type { Replica } from './replica.ts';
 import { ReplicaStream, type ReplicaStreamParts } from './replica-stream.ts';
 import type { Deadline } from './timer-wheel.ts';
 
-/** The memory that a process's streams buffer for their slowest devices. */
-export interface StreamLag {
-  readonly streamBytesMax: number;
-  /** Above this total, a stream waits until all its devices have caught up or are dropped. */
-  readonly totalBytesMax: number;
-  totalBytes: number;
-}
-
 /** The grace time that a stream regains per millisecond in which no straggler blocks it. */
 const forgivenShare = 0.5;
 /** A node with at least this fraction of another's throughput is busy, not slow. */

@@ -30,6 +30,13 @@ import { LocalTimeout, type PingWorkers } from './threads/local-timeout.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
 import { waitingDevice } from './waiting-device.ts';
 
+/** The primaries of a key. During a move, the last `newcomers` of them are being filled. */
+export interface ReplicaSet extends ReadonlyArray<Replica> {
+  readonly newcomers?: number;
+  /** Further owners that receive what a quorum has accepted. They are not awaited. */
+  readonly nonVoting?: readonly Replica[];
+}
+
 /** Calls of one class share a latency estimate and a timeout. */
 export type CallClass = 'row' | 'scan' | 'blob';
 

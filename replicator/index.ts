@@ -5,10 +5,6 @@ export {
   type RepairService,
   repairSchemas,
 } from './devices/machines/protocol.ts';
-export {
-  createReplicator,
-  type Replicator,
-  type ReplicatorParts,
-  type ReplicatorStatus,
-} from './devices/replicator.ts';
+export type { ReplicatorStatus } from './devices/metrics.ts';
+export { createReplicator, type Replicator, type ReplicatorParts } from './devices/replicator.ts';
 export { expectedBytesPerSecond, type ReplicatorSettings, replicatorSettings } from './settings.ts';

@@ -7,22 +7,11 @@
  */
 import { assert } from '#common';
 import { weightedChildren } from './targets.ts';
+import type { QuotaInput } from './trades.ts';
 import { deviationMax, isTolerable, tradeQuotas } from './trades.ts';
 import { addAlongPath, sumUp, type Tree } from './tree.ts';
 
 const epsilon = 1e-6;
-
-export interface QuotaInput {
-  readonly tree: Tree;
-  readonly targets: Float64Array;
-  readonly partitions: number;
-  /** By domain: the most replicas of one partition under an even split. */
-  readonly allowed: Float64Array;
-  /** All replicas of all partitions. */
-  readonly slots: number;
-  /** The current replicas of each device, indexed by leaf. */
-  readonly held: Int32Array;
-}
 
 /** One device whose target is not whole, so that it may be rounded either way. */
 interface Choice {

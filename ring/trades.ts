@@ -1,6 +1,17 @@
 /** Shifts single partitions between quotas where that saves a move or improves dispersion. */
-import type { QuotaInput } from './quotas.ts';
 import { addAlongPath, depthMax, type Tree, weightedLeaves } from './tree.ts';
+
+export interface QuotaInput {
+  readonly tree: Tree;
+  readonly targets: Float64Array;
+  readonly partitions: number;
+  /** By domain: the most replicas of one partition under an even split. */
+  readonly allowed: Float64Array;
+  /** All replicas of all partitions. */
+  readonly slots: number;
+  /** The current replicas of each device, indexed by leaf. */
+  readonly held: Int32Array;
+}
 
 /** A quota differs from its exact target by less than this many partitions. */
 export const deviationMax = 2;

@@ -14,7 +14,7 @@ import { ConnectionBalance } from '#common/threads/connection-balance';
 import { Encoder } from './codec/encoder.ts';
 import { exchangePath, frameKind, writeEmpty, writeFrame } from './codec/frames.ts';
 import { writeHello } from './codec/replies.ts';
-import type { RowKey } from './device-service.ts';
+import type { RowKey } from './device-data.ts';
 import { widenWindow } from './grpc/http2-window.ts';
 import { serveDevices } from './server/serve-devices.ts';
 import { wireSettings } from './settings.ts';

@@ -2,7 +2,7 @@
  * Device scans, called surveys in the protocol, are the replicator's queries for digests, partition
  * contents and corrupt records. They share one method, to keep `DeviceService` wrappers small.
  */
-import type { Aggregate, BlobKey, Fence, Row, RowKey } from './device-service.ts';
+import type { Aggregate, BlobKey, Fence, Row, RowKey } from './device-data.ts';
 import type { Version } from './versions.ts';
 
 export interface PartitionName {

@@ -1,7 +1,8 @@
 /** Contract tests for device scans and purges, which the replicator uses. */
 import { expect, test } from 'vitest';
+import type { RowKey } from './device-data.ts';
 import type { DeviceScanRequest } from './device-scan.ts';
-import type { DeviceService, RowKey } from './device-service.ts';
+import type { DeviceService } from './device-service.ts';
 import {
   at,
   blobOf,

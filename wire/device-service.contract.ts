@@ -1,7 +1,8 @@
 /** Contract tests for every `DeviceService`: on disk, in memory and remote. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { BlobKey, RowKey, RowWrite } from './device-data.ts';
 import { deviceScanContract, purgeContract } from './device-scans.contract.ts';
-import type { BlobKey, DeviceService, RowKey, RowWrite } from './device-service.ts';
+import type { DeviceService } from './device-service.ts';
 import {
   blobReadBytesMax,
   localBlobReadBytesMax,

@@ -3,6 +3,7 @@ export { RpcClient } from './calls/rpc-client.ts';
 export { type CallHandler, serveCalls } from './calls/serve.ts';
 export * from './certificates.ts';
 export { connectNode, type LocalNodeSocket, type NodeClient } from './client/node-client.ts';
+export type * from './device-data.ts';
 export * from './device-scan.ts';
 export * from './device-service.ts';
 export * from './disk-status.ts';

@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { Failure, giveBack, isAligned, isLent, lendFor, seededRandom } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
-import type { DeviceService, RowWrite } from './device-service.ts';
+import type { RowWrite } from './device-data.ts';
+import type { DeviceService } from './device-service.ts';
 import { type NodePairOptions, nodePair, tlsPair } from './testing/node-pair.ts';
 
 const key = { table: 't', partition: 'p', sort: 's', hash: 1 };

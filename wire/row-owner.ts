@@ -1,5 +1,5 @@
 /** The call by which a writer hands one attempt to the row's owner (quorum/rows/DESIGN.md). */
-import type { Row, RowWrite } from './device-service.ts';
+import type { Row, RowWrite } from './device-data.ts';
 import type { Version } from './versions.ts';
 
 /** Its `version` is chosen by the writer, and is the attempt's ID. */

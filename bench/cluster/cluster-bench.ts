@@ -15,7 +15,7 @@ import { bucketOf, clients } from '../transfers/clients.ts';
 import { createCertificate, findProgram } from '../transfers/stores.ts';
 import { writeFiles } from '../transfers/transfer-bench.ts';
 import { startCephNodes } from './ceph.ts';
-import type { ClusterOptions, ClusterRow, Part } from './cluster-command.ts';
+import type { ClusterOptions, ClusterRow, Part } from './cluster-options.ts';
 import { type Floor, startFloor } from './floor.ts';
 import { startMembers } from './members.ts';
 import { type Contender, Network, type Site } from './nodes.ts';

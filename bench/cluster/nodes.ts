@@ -15,7 +15,11 @@ import {
   type SimulatedNetwork,
 } from '../../cli/testbed/namespaces.ts';
 import type { S3Access } from '../transfers/clients.ts';
-import type { Certificate } from '../transfers/stores.ts';
+
+export interface Certificate {
+  readonly certificateFile: string;
+  readonly keyFile: string;
+}
 
 export interface Node {
   readonly name: string;

@@ -9,7 +9,7 @@ import {
   type CompressionRow,
   randomSizesKib,
   rowNames,
-} from './compression-command.ts';
+} from './compression-options.ts';
 import { type Corpus, corporaOf, jsonLogs } from './corpora.ts';
 import { type Store, startStores } from './stores.ts';
 

@@ -3,32 +3,14 @@ import { Command } from 'commander';
 import { judgeRatios, renderCell, type Verdict } from '../ratios.ts';
 import { integerOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
-import { conclude, type PlaceOptions, placeOptions } from '../side-by-side.ts';
+import { conclude, placeOptions } from '../side-by-side.ts';
 import { renderTable } from '../table.ts';
-
-export interface CompressionOptions extends PlaceOptions {
-  readonly mib: number;
-  readonly files: readonly string[];
-  readonly rounds: number;
-  readonly baseline?: string;
-  readonly garage: boolean;
-}
-
-export interface CompressionRow {
-  readonly name: string;
-  readonly store: 'Pileus' | 'uncompressed' | 'Garage';
-  readonly value: number;
-}
-
-export const rowNames = {
-  space: (corpus: string) => `${corpus}: MiB on disk per MiB`,
-  upload: (corpus: string) => `${corpus}: CPU ms to upload a MiB`,
-  download: (corpus: string) => `${corpus}: CPU ms to download a MiB`,
-  random: (kib: number) => `random objects of ${kib} KiB: CPU ms to upload one`,
-  range: (index: 'read' | 'cached') => `range of 4 KiB, index ${index}: CPU ms`,
-};
-
-export const randomSizesKib = [128, 8192];
+import {
+  type CompressionOptions,
+  type CompressionRow,
+  randomSizesKib,
+  rowNames,
+} from './compression-options.ts';
 
 const help = `
 Each store keeps three replicas, and gets the data in objects of 1 MiB. "uncompressed" is Pileus

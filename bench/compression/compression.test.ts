@@ -1,6 +1,7 @@
 /** The verdict of `bench compression`. */
 import { expect, test } from 'vitest';
-import { judgeCompression, rowNames } from './compression-command.ts';
+import { judgeCompression } from './compression-command.ts';
+import { rowNames } from './compression-options.ts';
 
 test('space and ranges are compared with the store that does not compress', () => {
   const { text, isMet } = judgeCompression([

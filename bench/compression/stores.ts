@@ -6,7 +6,7 @@ import { BenchCloud, launcherOf, sessionOf } from '../scale/stores/bench-cloud.t
 import { S3Client } from '../scale/stores/s3-requests.ts';
 import { sessionAt } from '../transfers/clients.ts';
 import { findProgram } from '../transfers/stores.ts';
-import type { CompressionOptions, CompressionRow } from './compression-command.ts';
+import type { CompressionOptions, CompressionRow } from './compression-options.ts';
 
 export interface Store {
   readonly name: CompressionRow['store'];

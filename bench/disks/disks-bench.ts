@@ -8,14 +8,31 @@ import { runTool } from '#common/system/tools';
 import type { Reporting } from '../cluster/cluster-bench.ts';
 import { runProgram } from '../processes.ts';
 import { checkRoot } from '../scale/stores/loop-disks.ts';
+import type { PlaceOptions } from '../side-by-side.ts';
 import { clientEnvironment, type S3Access } from '../transfers/clients.ts';
 import { findProgram } from '../transfers/stores.ts';
 import { writeFiles } from '../transfers/transfer-bench.ts';
 import { bytesPerS, type DiskCounts } from './disk-model.ts';
 import { type DiskStore, minioOn, pileusOn } from './disk-stores.ts';
-import type { DiskRow, DisksOptions } from './disks-command.ts';
 import { createModelledDisk, type ModelledDisk } from './modelled-disk.ts';
 import { bucket, type Stage, type Step, type StoreName, volumeBytesOf } from './steps.ts';
+
+export interface DisksOptions extends PlaceOptions {
+  readonly only?: readonly string[];
+  readonly stores: readonly StoreName[];
+  readonly scale: number;
+}
+
+/** The counters are sums over the disks. */
+export interface DiskRow extends DiskCounts {
+  readonly name: string;
+  readonly store: StoreName;
+  readonly elapsed_s: number;
+  readonly busiest_s: number;
+  /** The time in which one disk would read the row's data without a seek. */
+  readonly bytes_alone_s?: number | undefined;
+  readonly error?: string;
+}
 
 /** Its `folder` has the clients' files. */
 type Run = DisksOptions & Reporting;

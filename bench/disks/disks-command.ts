@@ -4,28 +4,11 @@ import { Failure } from '#common';
 import { judgeRatios, type Ratio, type Verdict } from '../ratios.ts';
 import { numberOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
-import { conclude, type PlaceOptions, placeOptions } from '../side-by-side.ts';
+import { conclude, placeOptions } from '../side-by-side.ts';
 import { renderTable } from '../table.ts';
 import { selectScenarios } from '../transfers/scenarios.ts';
-import type { DiskCounts } from './disk-model.ts';
+import type { DiskRow, DisksOptions } from './disks-bench.ts';
 import { type Step, type StoreName, stepsOf, storeNames } from './steps.ts';
-
-export interface DisksOptions extends PlaceOptions {
-  readonly only?: readonly string[];
-  readonly stores: readonly StoreName[];
-  readonly scale: number;
-}
-
-/** The counters are sums over the disks. */
-export interface DiskRow extends DiskCounts {
-  readonly name: string;
-  readonly store: StoreName;
-  readonly elapsed_s: number;
-  readonly busiest_s: number;
-  /** The time in which one disk would read the row's data without a seek. */
-  readonly bytes_alone_s?: number | undefined;
-  readonly error?: string;
-}
 
 const bytesRatioMax = 1.5;
 

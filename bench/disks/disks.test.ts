@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { DiskModel, noCounts } from './disk-model.ts';
-import { type DiskRow, judgeDisks, selectSteps } from './disks-command.ts';
+import type { DiskRow } from './disks-bench.ts';
+import { judgeDisks, selectSteps } from './disks-command.ts';
 import { storeNames } from './steps.ts';
 
 const select = (...only: string[]) => selectSteps({ only, scale: 1, stores: storeNames });

@@ -11,8 +11,8 @@ import { inTurn, type Reporting } from '../cluster/cluster-bench.ts';
 import { median } from '../compare.ts';
 import { costOf, untilIdle } from '../processes.ts';
 import type { Planned } from './features.ts';
-import type { FeatureOptions } from './features-command.ts';
 import { type Cell, type FeatureRow, renderProgress } from './report.ts';
+import type { FeatureOptions } from './stages.ts';
 import { Stages } from './stages.ts';
 import type { Trial } from './trial.ts';
 

@@ -3,22 +3,12 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { Failure } from '#common';
 import { integerOption, patternOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
-import { conclude, type PlaceOptions, placeOptions } from '../side-by-side.ts';
+import { conclude, placeOptions } from '../side-by-side.ts';
 import { parseSize } from '../workload.ts';
 import { planRows } from './features.ts';
 import { type FeatureRow, renderFeatures } from './report.ts';
-import { mib, type Sizes } from './trial.ts';
-
-export interface FeatureOptions extends PlaceOptions, Sizes {
-  readonly only?: RegExp;
-  readonly clients: readonly number[];
-  readonly machines: '1' | '3';
-  readonly stores?: readonly string[];
-  readonly rounds: number;
-  readonly warmUp: number;
-  readonly baseline?: string;
-  readonly list?: true;
-}
+import type { FeatureOptions } from './stages.ts';
+import { mib } from './trial.ts';
 
 const help = `
 A cell is the CPU time of a store for one request, and the ratio is that of Pileus to the

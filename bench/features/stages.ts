@@ -5,16 +5,29 @@ import * as tls from 'node:tls';
 import { isFailure } from '#common';
 import type { Reporting } from '../cluster/cluster-bench.ts';
 import { startCloud } from '../cluster/members.ts';
+import type { Certificate } from '../cluster/nodes.ts';
 import { Network, type Nodes, type Site, thisMachine } from '../cluster/nodes.ts';
 import { startGarageNodes, startMinioNodes, startSeaweedNodes } from '../cluster/peers.ts';
 import { accessOf, launcherOf } from '../scale/stores/bench-cloud.ts';
-import { type Certificate, createCertificate, findProgram } from '../transfers/stores.ts';
+import type { PlaceOptions } from '../side-by-side.ts';
+import { createCertificate, findProgram } from '../transfers/stores.ts';
 import { qcow2Server } from '../volumes/aged-servers.ts';
 import { bareNode } from './command-rows.ts';
-import type { FeatureOptions } from './features-command.ts';
 import { warmUpApis } from './openstack-rows.ts';
 import { startTgt } from './tgt.ts';
+import type { Sizes } from './trial.ts';
 import { kib, mib, type Stage, type Store, type Surroundings, Trial } from './trial.ts';
+
+export interface FeatureOptions extends PlaceOptions, Sizes {
+  readonly only?: RegExp;
+  readonly clients: readonly number[];
+  readonly machines: '1' | '3';
+  readonly stores?: readonly string[];
+  readonly rounds: number;
+  readonly warmUp: number;
+  readonly baseline?: string;
+  readonly list?: true;
+}
 
 /** The ports are relative to `--port-base`. */
 const peers = [

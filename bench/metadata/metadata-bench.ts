@@ -8,10 +8,30 @@ import { costOf, settle, untilIdle, watchThreads } from '../processes.ts';
 import { BenchCloud, launcherOf, sessionOf } from '../scale/stores/bench-cloud.ts';
 import { S3Client } from '../scale/stores/s3-requests.ts';
 import type { S3Session } from '../session.ts';
+import type { PlaceOptions } from '../side-by-side.ts';
 import { sessionAt } from '../transfers/clients.ts';
 import { findProgram, startMinio } from '../transfers/stores.ts';
-import type { MetadataOptions, MetadataRow } from './metadata-command.ts';
 import { parts, type Trial, type Workload } from './workloads.ts';
+
+export interface MetadataOptions extends PlaceOptions {
+  readonly only: readonly (keyof typeof parts)[];
+  readonly deletions: number;
+  readonly minioDeletions: number;
+  readonly folders: number;
+  readonly versions: number;
+  readonly replicas: number;
+  readonly rounds: number;
+  readonly warmUp: number;
+  readonly minio: boolean;
+  readonly keep?: string;
+}
+
+export interface MetadataRow {
+  readonly name: string;
+  readonly store: 'Pileus' | 'MinIO';
+  readonly cpu_ms: number;
+  readonly rounds_cpu_ms: readonly number[];
+}
 
 interface Store {
   readonly name: 'Pileus' | 'MinIO';

@@ -3,29 +3,10 @@ import { Command, Option } from 'commander';
 import { judgeRatios, renderCell, type Verdict } from '../ratios.ts';
 import { integerOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
-import { conclude, type PlaceOptions, placeOptions } from '../side-by-side.ts';
+import { conclude, placeOptions } from '../side-by-side.ts';
 import { renderTable } from '../table.ts';
+import type { MetadataOptions, MetadataRow } from './metadata-bench.ts';
 import { parts, type Workload } from './workloads.ts';
-
-export interface MetadataOptions extends PlaceOptions {
-  readonly only: readonly (keyof typeof parts)[];
-  readonly deletions: number;
-  readonly minioDeletions: number;
-  readonly folders: number;
-  readonly versions: number;
-  readonly replicas: number;
-  readonly rounds: number;
-  readonly warmUp: number;
-  readonly minio: boolean;
-  readonly keep?: string;
-}
-
-export interface MetadataRow {
-  readonly name: string;
-  readonly store: 'Pileus' | 'MinIO';
-  readonly cpu_ms: number;
-  readonly rounds_cpu_ms: readonly number[];
-}
 
 const help = `
 Parts:

@@ -1,7 +1,8 @@
 /** The checks and the verdict of `bench metadata`. */
 import { expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
-import { judgeMetadata, type MetadataRow } from './metadata-command.ts';
+import type { MetadataRow } from './metadata-bench.ts';
+import { judgeMetadata } from './metadata-command.ts';
 import { checkListing } from './workloads.ts';
 
 const row = (name: string, store: MetadataRow['store'], cpu_ms: number): MetadataRow => {

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Failure } from '#common';
 import { runTool } from '#common/system/tools';
+import type { Certificate } from '../cluster/nodes.ts';
 import { thisMachine } from '../cluster/nodes.ts';
 import { startMinioOn } from '../cluster/peers.ts';
 import { startMembers } from '../scale/local-members.ts';
@@ -17,11 +18,6 @@ import type { S3Access } from './clients.ts';
  *   MinIO refuses nodes on loopback addresses.
  */
 export type Layout = 'single' | 'replicated' | 'erasure' | 'cluster';
-
-export interface Certificate {
-  readonly certificateFile: string;
-  readonly keyFile: string;
-}
 
 export interface StoreOptions {
   readonly layout: Layout;

@@ -4,10 +4,27 @@ import { join, resolve } from 'node:path';
 import { median } from '../compare.ts';
 import { costOf, untilIdle, writtenBytesOf } from '../processes.ts';
 import { launcherOf } from '../scale/stores/bench-cloud.ts';
+import type { PlaceOptions } from '../side-by-side.ts';
 import { runFio } from '../volume-bench.ts';
-import type { CostFigures, CostOptions } from './cost-command.ts';
 import { type CostRow, costRows, fillRow, isWrite, scatterRow } from './cost-rows.ts';
 import { type CostServer, type Served, startPileus, startQemu } from './cost-servers.ts';
+
+export interface CostOptions extends PlaceOptions {
+  readonly disks: readonly number[];
+  readonly span: number;
+  readonly rounds: number;
+  readonly rows?: RegExp;
+}
+
+export interface CostFigures {
+  readonly row: string;
+  readonly server: string;
+  /** For each request. */
+  readonly cpu_us: number;
+  readonly per_s: number;
+  /** On each replica's disk, for each byte of the client. */
+  readonly disk_bytes: number | undefined;
+}
 
 interface Reporting {
   readonly signal: AbortSignal;

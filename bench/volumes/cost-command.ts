@@ -3,26 +3,10 @@ import { Command, Option } from 'commander';
 import { judgeRatios, type Ratio, renderCell, type Verdict } from '../ratios.ts';
 import { integerOption, patternOption } from '../scale/number-options.ts';
 import { interruptibly } from '../scale/stores/interruption.ts';
-import { conclude, type PlaceOptions, placeOptions } from '../side-by-side.ts';
+import { conclude, placeOptions } from '../side-by-side.ts';
 import { renderTable } from '../table.ts';
+import type { CostFigures, CostOptions } from './cost-bench.ts';
 import { costRows } from './cost-rows.ts';
-
-export interface CostOptions extends PlaceOptions {
-  readonly disks: readonly number[];
-  readonly span: number;
-  readonly rounds: number;
-  readonly rows?: RegExp;
-}
-
-export interface CostFigures {
-  readonly row: string;
-  readonly server: string;
-  /** For each request. */
-  readonly cpu_us: number;
-  readonly per_s: number;
-  /** On each replica's disk, for each byte of the client. */
-  readonly disk_bytes: number | undefined;
-}
 
 const mib = 2 ** 20;
 const usualDisks = [1, 3];

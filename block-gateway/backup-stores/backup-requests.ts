@@ -14,7 +14,7 @@ import {
 } from '#common/http/s3-client';
 import { type RetryTiming, retryRequest } from '#common/http/store-client';
 import { remedyFor, whyUnreachable } from '#common/http/store-errors';
-import { backupObjectBytesMax } from '../backups.ts';
+import { backupObjectBytesMax } from '../volumes/backups/backup-types.ts';
 import { backupObjectTooLarge } from './backup-failures.ts';
 
 /** All requests of a backup are idempotent, so any of them can be retried. */

@@ -3,7 +3,8 @@
 import { readdir, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
 import { diskFailure, isFailure, type Random, randomHex, systemCodeOf, systemDisk } from '#common';
-import { type BackupEntry, type BackupStore, backupObjectBytesMax } from '../backups.ts';
+import type { BackupEntry, BackupStore } from '../volumes/backups/backup-types.ts';
+import { backupObjectBytesMax } from '../volumes/backups/backup-types.ts';
 import { backupObjectMissing, backupObjectTooLarge, badBackupName } from './backup-failures.ts';
 
 export function folderBackups(root: string, random: Random): BackupStore {

@@ -1,6 +1,6 @@
 /** Turns the pages of a listing into the direct children of a folder. */
 import { Failure } from '#common';
-import type { BackupEntry } from '../backups.ts';
+import type { BackupEntry } from '../volumes/backups/backup-types.ts';
 
 const entriesMax = 200_000;
 

@@ -10,7 +10,7 @@ import {
 } from '#common/http/s3-client';
 import type { RetryTiming } from '#common/http/store-client';
 import { type OutgoingGate, passGate } from '#common/outgoing-gate';
-import type { BackupStore } from '../backups.ts';
+import type { BackupStore } from '../volumes/backups/backup-types.ts';
 import { backupObjectMissing, badBackupName } from './backup-failures.ts';
 import { expectStatus, requestS3 } from './backup-requests.ts';
 import { entriesOf } from './folder-entries.ts';

@@ -11,7 +11,7 @@ import type { Duplex } from 'node:stream';
 import { Failure, isFailure } from '#common';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { findHead, missingVolume } from '../engine/head/head-row.ts';
-import type { HolderCalls } from '../volumes/holder/holder-calls.ts';
+import type { HolderCalls } from '../volumes/holder/router.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import { isOpenElsewhere } from '../volumes/open-elsewhere.ts';
 import type { Takeovers } from './takeovers.ts';

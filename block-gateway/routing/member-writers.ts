@@ -2,9 +2,9 @@
 import { isFailure, type Timer } from '#common';
 import type { Attachments } from '../volumes/attachments.ts';
 import { volumeIdOf } from '../volumes/contents/content-row.ts';
-import type { HeldVolume } from '../volumes/holder/held-volume.ts';
+import type { HeldVolume, NbdWriter } from '../volumes/holder/held-volume.ts';
 import { readPatiently } from '../volumes/holder/patient-read.ts';
-import type { NbdWriter, WriterPolicy } from '../volumes/holder/router.ts';
+import type { WriterPolicy } from '../volumes/holder/router.ts';
 import { mayBeRemote, type RouterParts } from '../volumes/holder/sole-router.ts';
 import { isBusyOrUnreachable } from '../volumes/open-volumes.ts';
 import { isMemberGuest, WriteBack } from './write-back.ts';

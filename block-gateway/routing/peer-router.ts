@@ -6,8 +6,12 @@ import { PausingBarrier } from '../engine/points/pausing-barrier.ts';
 import type { ExportRequest, NbdAttachment, NbdRelay } from '../nbd/exports.ts';
 import { findCurrentHead } from '../volumes/contents/content-row.ts';
 import type { HeldVolume } from '../volumes/holder/held-volume.ts';
-import type { ConnectionFilter, HolderCalls } from '../volumes/holder/holder-calls.ts';
-import type { HolderCall, Router } from '../volumes/holder/router.ts';
+import type {
+  ConnectionFilter,
+  HolderCall,
+  HolderCalls,
+  Router,
+} from '../volumes/holder/router.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import { checkNotOpenElsewhere } from '../volumes/open-elsewhere.ts';
 import { requireHead } from '../volumes/points.ts';

@@ -6,8 +6,7 @@
  * credential, and other gateways do not take the volume over.
  */
 import { Gate } from '#common';
-import type { HeldVolume } from '../volumes/holder/held-volume.ts';
-import type { NbdWriter } from '../volumes/holder/router.ts';
+import type { HeldVolume, NbdWriter } from '../volumes/holder/held-volume.ts';
 
 export class WriteBack {
   readonly writers = new Set<NbdWriter>();

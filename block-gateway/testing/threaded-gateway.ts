@@ -19,7 +19,8 @@ import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts'
 import { MovableVolume } from '../threads/movable-volume.ts';
 import { offerVolumeWorker } from '../threads/volume-worker.ts';
 import { volumeExports } from '../volumes/nbd-exports.ts';
-import { createVolumes, type VolumesOptions } from '../volumes/volumes.ts';
+import { createVolumes } from '../volumes/volumes.ts';
+import type { VolumesOptions } from '../volumes/volumes-options.ts';
 import { MemoryStore } from './memory-store.ts';
 import { Client } from './raw-nbd-client.ts';
 import { testKeys } from './volumes-fixture.ts';

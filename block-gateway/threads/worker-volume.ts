@@ -11,9 +11,8 @@ import { Connection } from '../nbd/connection.ts';
 import type { DetachedSocket, MovableConnection } from '../nbd/exports.ts';
 import { IoMeter } from '../nbd/io-meter.ts';
 import type { IoBuffers } from '../nbd/reply-writer.ts';
-import type { WriterRules } from '../volumes/holder/held-volume.ts';
+import type { NbdWriter, WriterRules } from '../volumes/holder/held-volume.ts';
 import { readPatiently } from '../volumes/holder/patient-read.ts';
-import type { NbdWriter } from '../volumes/holder/router.ts';
 import { Sessions } from '../volumes/holder/sessions.ts';
 import { LimitedDevice } from '../volumes/limited-device.ts';
 import type {

@@ -20,7 +20,7 @@ import {
 import { findHead } from '../engine/head/head-row.ts';
 import { putIndex, settleIndex } from './index-rows.ts';
 import type { Points } from './points.ts';
-import type { VolumesOptions } from './volumes.ts';
+import type { VolumesOptions } from './volumes-options.ts';
 
 type AttemptsOptions = Pick<VolumesOptions, 'tables' | 'clock' | 'random' | 'log'>;
 

@@ -3,12 +3,27 @@
  * releases that use and never another attempt's.
  */
 import { isFailure, randomHex, randomUuid } from '#common';
+import type { Engine } from '../engine/engine.ts';
 import type { Manifest, VolumeHead } from '../engine/head/head.ts';
 import { findPin, missingSnapshot, type Pin } from '../engine/points/pin-rows.ts';
+import type { Attempts } from './attempts.ts';
 import { putIndex } from './index-rows.ts';
 import { badVolume, type NewContent, newHead, sectorAlignedSize } from './new-volume.ts';
+import type { PointName } from './point-reader.ts';
+import type { Points } from './points.ts';
 import { bestEffort } from './points.ts';
-import type { VolumeCreatorParts } from './volume-creator.ts';
+import type { OpenPoint } from './service.ts';
+import type { VolumesOptions } from './volumes-options.ts';
+
+export interface VolumeCreatorParts {
+  readonly options: VolumesOptions;
+  readonly engine: Engine;
+  readonly points: Points;
+  readonly attempts: Attempts;
+  readonly open: (head: VolumeHead, at: PointName) => Promise<OpenPoint>;
+  /** Called for a volume whose head still names this gateway after it was closed. */
+  readonly onLeft: (id: string) => void;
+}
 
 /** The ID prefix of the pin that the clones of a read-only volume share. */
 const sealedPin = 'sealed';

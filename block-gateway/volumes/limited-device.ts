@@ -6,8 +6,8 @@
 import type { AllocationRun } from '../engine/segments/allocation.ts';
 import type { Volume } from '../engine/volume.ts';
 import type { NbdDevice, Reservation } from '../nbd/exports.ts';
-import type { VolumeSeat } from './holder/held-volume.ts';
-import type { NbdWriter, WriterPolicy } from './holder/router.ts';
+import type { NbdWriter, VolumeSeat } from './holder/held-volume.ts';
+import type { WriterPolicy } from './holder/router.ts';
 import type { SessionConnection } from './holder/sessions.ts';
 
 export interface LimitedDeviceParts {

@@ -22,11 +22,11 @@ import type {
   StatusRun,
 } from '../nbd/exports.ts';
 import { type AuthenticatedAttachment, useNotedEveryMs } from './attachments.ts';
+import type { NbdWriter } from './holder/held-volume.ts';
 import { isMovable } from './holder/held-volume.ts';
-import type { ConnectionFilter } from './holder/holder-calls.ts';
 import { holds } from './holder/holding.ts';
 import { readHolding } from './holder/holding-row.ts';
-import type { NbdWriter } from './holder/router.ts';
+import type { ConnectionFilter } from './holder/router.ts';
 import type { ConnectionEnd } from './holder/seats.ts';
 import { type SessionConnection, Sessions } from './holder/sessions.ts';
 import { LimitedDevice } from './limited-device.ts';

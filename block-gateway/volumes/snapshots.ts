@@ -6,7 +6,8 @@ import { volumeIdOf } from './contents/content-row.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
 import { checkSnapshot, expiryAfter } from './new-volume.ts';
 import { checkReady, type Points, type PointsOptions } from './points.ts';
-import type { CreateSnapshot, SnapshotInfo } from './service.ts';
+import type { CreateSnapshot } from './service.ts';
+import type { SnapshotInfo } from './snapshot-types.ts';
 import { snapshotOf } from './views.ts';
 
 interface SnapshotsParts extends Pick<PointsOptions, 'context' | 'router'> {

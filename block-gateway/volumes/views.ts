@@ -2,7 +2,8 @@
 import { durabilityOf, type VolumeHead } from '../engine/head/head.ts';
 import type { Pin } from '../engine/points/pin-rows.ts';
 import { volumeIdOf } from './contents/content-row.ts';
-import type { DeletedParent, SnapshotInfo, VolumeInfo } from './service.ts';
+import type { DeletedParent, VolumeInfo } from './service.ts';
+import type { SnapshotInfo } from './snapshot-types.ts';
 
 export function infoOf(head: VolumeHead): VolumeInfo {
   const { name, project, sizeBytes, createdUs, state, epoch, gateway } = head;

@@ -2,18 +2,17 @@
 
 import { Failure, randomHex } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
-import type { Engine } from '../engine/engine.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { changeOwnHead, changeThisHead, findHead, missingVolume } from '../engine/head/head-row.ts';
 import { raiseEpoch } from '../engine/head/raise-epoch.ts';
 import { putCheckpoint, rawCheckpoint, rawContent } from '../engine/map/raw-checkpoint.ts';
 import type { Volume } from '../engine/volume.ts';
-import { readPoint } from '../volume-bytes.ts';
 import type { Attempts } from './attempts.ts';
 import type { RestoreRequest } from './backups/backup-types.ts';
 import { originalSettings, restoreInto, restoreOriginal } from './backups/restore.ts';
 import { unwrapKey } from './backups/stored/backup-key.ts';
 import { keyIdOf, readManifest } from './backups/stored/manifest.ts';
+import type { VolumeCreatorParts } from './cloning.ts';
 import { Cloning, type From } from './cloning.ts';
 import { findCurrentHead } from './contents/content-row.ts';
 import { fillVolume } from './fill.ts';
@@ -25,21 +24,10 @@ import {
   newHead,
   sectorAlignedSize,
 } from './new-volume.ts';
-import type { PointName } from './point-reader.ts';
-import { checkReady, type Points, requireHead } from './points.ts';
-import type { OpenPoint } from './service.ts';
+import { checkReady, requireHead } from './points.ts';
+import { readPoint } from './read-point.ts';
 import type { StoredBytes } from './stored-bytes.ts';
-import type { VolumesOptions } from './volumes.ts';
-
-export interface VolumeCreatorParts {
-  readonly options: VolumesOptions;
-  readonly engine: Engine;
-  readonly points: Points;
-  readonly attempts: Attempts;
-  readonly open: (head: VolumeHead, at: PointName) => Promise<OpenPoint>;
-  /** Called for a volume whose head still names this gateway after it was closed. */
-  readonly onLeft: (id: string) => void;
-}
+import type { VolumesOptions } from './volumes-options.ts';
 
 export class VolumeCreator {
   private readonly options: VolumesOptions;

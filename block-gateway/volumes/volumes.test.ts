@@ -16,7 +16,7 @@ import { withCode, withMessage } from '#common/testing/failures';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { reclaim } from '../testing/reclaim.ts';
-import type { ConnectionFilter } from './holder/holder-calls.ts';
+import type { ConnectionFilter } from './holder/router.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const mib = 1024 * 1024;

@@ -18,12 +18,13 @@ import { Replacements } from './contents/replacements.ts';
 import { Expiry } from './expiry.ts';
 import { exposeVolumes } from './gauges.ts';
 import { Connections, connectedFailure, sparesClients } from './holder/connections.ts';
+import type { NbdWriter } from './holder/held-volume.ts';
 import { type HeldVolume, isMovable } from './holder/held-volume.ts';
 import { type Detached, holderCalls } from './holder/holder-calls.ts';
 import { deleteHolding } from './holder/holding-row.ts';
 import { Holdings, invalidateHolding } from './holder/holdings.ts';
 import { type ReportVolumes, volumeReports } from './holder/reports.ts';
-import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
+import type { HolderCall, Router } from './holder/router.ts';
 import { Seats } from './holder/seats.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
@@ -44,11 +45,11 @@ import type {
   DeleteVolume,
   OpenPoint,
   OpenVolume,
-  SnapshotInfo,
   VolumeInfo,
   VolumeService,
   VolumeUsage,
 } from './service.ts';
+import type { SnapshotInfo } from './snapshot-types.ts';
 import { Snapshots } from './snapshots.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
 import { findUnclosedVolumes, UnclosedVolumes } from './unclosed-volumes.ts';

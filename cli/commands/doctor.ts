@@ -1,7 +1,7 @@
 /** `pileus doctor`: lists problems in order, each with a remedy. */
 
 import { Command } from 'commander';
-import type { Finding } from '../doctor/findings.ts';
+import type { Finding } from '../doctor/finding.ts';
 import { runnable } from '../hints.ts';
 import { summaries } from '../summaries.ts';
 import { dataOption, folderOf, jsonOption, type OutputOptions, print } from './options.ts';

@@ -11,7 +11,7 @@ import type { CallName } from '#core/control/calls/call-table';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { version } from '#membership/version';
 import { call } from '#server/operator/client';
-import type { Finding } from './findings.ts';
+import type { Finding } from './finding.ts';
 import { redactorOf } from './redactor.ts';
 
 /** Only the end of each log is included. */

@@ -4,7 +4,7 @@ import { commandName } from '#common/system/environment';
 import type { InvalidDocumentReport } from '#core/control/calls/call-results';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { Finding } from './findings.ts';
+import type { Finding } from './finding.ts';
 
 const textMax = 1_000;
 

@@ -19,19 +19,12 @@ import { lastStartFailure } from '#server/start/start-steps';
 import { renderVersion } from '../commands/version.ts';
 import { consumersText, fillText, keyExportLines, survivalLines } from '../status-summary.ts';
 import { documentFindings, documentWarnings, mayHaveOldDocuments } from './documents.ts';
+import type { Finding } from './finding.ts';
 import { hostNameFindings, speedWarnings } from './host.ts';
 import { singleFailures } from './machines.ts';
 import { ownerlessWarnings } from './ownerless-buckets.ts';
 import { ringAdvice } from './ring-advice.ts';
 import { ownRuntime, runtimeWarnings } from './runtime.ts';
-
-export interface Finding {
-  readonly what: string;
-  /** The remedy: a command or an instruction. */
-  readonly do: string;
-  /** Set when the finding is about a stored document, which it may quote. */
-  readonly resource?: string;
-}
 
 const memoryBytesMin = 300 * 1024 * 1024;
 const freeBytesMin = 2 * 1024 * 1024 * 1024;

@@ -5,7 +5,7 @@ import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { guestResolvers } from '#cloud/network/machine/resolvers';
 import { isFailure } from '#common';
 import { sandboxProblem } from '#common/confinement/bubblewrap';
-import type { Finding } from './findings.ts';
+import type { Finding } from './finding.ts';
 
 export const gatewayFindings = async (settings: NetworkSettings): Promise<Finding[]> => [
   ...resolverFindings(settings),

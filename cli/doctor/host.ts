@@ -4,7 +4,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { systemCodeOf } from '#common';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { Finding } from './findings.ts';
+import type { Finding } from './finding.ts';
 
 const addressesOf = async (name: string): Promise<string[]> =>
   (await lookup(name, { all: true })).map(({ address }) => address);

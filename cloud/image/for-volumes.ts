@@ -6,7 +6,8 @@
 import { Failure } from '#common';
 import type { ImageSource, NewImage, Policy } from '#core/api';
 import { type Converter, qemuFormats } from '#core/disk-files/qemu-img';
-import { type FillOptions, fillFromVolume, type VolumeSnapshot } from './content/from-volume.ts';
+import { type FillOptions, fillFromVolume } from './content/from-volume.ts';
+import type { VolumeSnapshot } from './content/interfaces.ts';
 import type { ImageCore } from './core.ts';
 import { imageFailure, imageMissing, invalid } from './failures.ts';
 import { targetOf } from './images/access.ts';

@@ -1,6 +1,5 @@
 /** The core of the metering service: its tables, measure store and quotas. */
 
-import type { Kysely, Transaction } from 'kysely';
 import type { TaskPool } from '#common';
 import type { OutgoingGate } from '#common/outgoing-gate';
 import { ServiceCore, type ServiceParts } from '#core/api';
@@ -8,13 +7,11 @@ import type { Quotas } from '#core/quotas';
 import type { MeteringSettings } from '#core/schemas/metering/settings';
 import { isPostgres } from '#core/state';
 import type { Rows } from '#quorum';
+import type { Tx } from './database.ts';
 import { keepUsOfGroup } from './resources/archive-rows.ts';
 import { MeasureStore } from './store/measure-store.ts';
 import type { MeteringTables } from './tables.ts';
 import { Buffers } from './work/buffers.ts';
-
-export type Db = Kysely<MeteringTables>;
-export type Tx = Transaction<MeteringTables>;
 
 export interface MeteringCoreOptions extends ServiceParts {
   readonly quotas: Quotas;

@@ -7,8 +7,9 @@ import type { Quotas } from '#core/quotas';
 import type { NetworkTables } from '#core/schemas/network/migrations';
 import type { NetworkSettings } from '#core/schemas/network/settings';
 import type { AnyTransaction } from '#core/state';
-import { Declarations } from './functions/declarations.ts';
-import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
+import type { FunctionHooks, NetworkFunctions } from './functions/interface.ts';
+import type { Document } from './model/document.ts';
+import type { Kind, Kinds, NewDocument } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
 import * as store from './model/store.ts';
 import type { Cipher } from './resources/vpn/documents.ts';
@@ -34,6 +35,12 @@ export interface ObservedState {
   refusalOf(kind: Kind, id: string): string | undefined;
 }
 
+/** The network functions, as the service itself sees them. */
+export interface FunctionRegistry extends NetworkFunctions {
+  readonly hooks: ReadonlyMap<string, FunctionHooks>;
+  freeMemoryMib(): Promise<ReadonlyMap<string, number>>;
+}
+
 export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
@@ -45,11 +52,12 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   /** Replaced when OVN is connected. */
   observed: ObservedState = { isUp: () => false, available: false, refusalOf: () => undefined };
   agents: () => readonly Readonly<Record<string, unknown>>[] = () => [];
-  readonly functions: Declarations = new Declarations(this);
+  readonly functions: FunctionRegistry;
   private readonly changed: (() => void)[] = [];
 
-  constructor(options: CoreOptions) {
+  constructor(options: CoreOptions, functionsOf: (core: NetworkCore) => FunctionRegistry) {
     super(options);
+    this.functions = functionsOf(this);
     this.quotas = options.quotas;
     this.outgoing = options.outgoing;
     this.settings = options.settings;

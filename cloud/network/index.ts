@@ -13,12 +13,13 @@ export {
   type ProxySpec,
   type ProxyTraffic,
 } from './host/functions/haproxy/messages.ts';
-export type { HostNetwork, PlugPort } from './host/host-network.ts';
+export type { HostNetwork } from './host/host-network.ts';
 export type { MetadataRequest } from './host/host-shapes.ts';
 export { meshOverhead } from './host/members/mesh.ts';
+export type { PlugPort } from './host/ports/port-bridges.ts';
 export { type NetworkHost, openNetworkHost } from './host/serve-host.ts';
 export { tearDownNetworks } from './host/teardown.ts';
-export type { Subnet } from './model/documents.ts';
+export type { Subnet } from './model/document.ts';
 export { createNetworks, type Networks } from './networks.ts';
 export type { Cipher, EncryptedKey } from './resources/vpn/documents.ts';
 export type { ServerAddress, ServerPort } from './server-ports.ts';

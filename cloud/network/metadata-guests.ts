@@ -1,7 +1,7 @@
 /** Finds the networks of a host that need metadata, and identifies requesting guests. */
 
 import type { NetworkCore } from './core.ts';
-import { functionOwner } from './functions/declarations.ts';
+import { functionOwner } from './functions/interface.ts';
 import type { MetadataClient, MetadataEndpoint } from './host/metadata.ts';
 import type { Model } from './ovn/model.ts';
 

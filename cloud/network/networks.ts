@@ -7,8 +7,9 @@ import type { MountableService } from '#core/api';
 import { balancingOf } from './balancing/balancing.ts';
 import type { Balancing } from './balancing/interface.ts';
 import { prepareVipPorts } from './balancing/vip-ports.ts';
-import { type CoreOptions, NetworkCore } from './core.ts';
+import type { CoreOptions } from './core.ts';
 import { type ExternalTraffic, externalTraffic } from './external-traffic.ts';
+import { createCore } from './functions/declarations.ts';
 import type { FunctionKey, FunctionStatus, NetworkFunctions } from './functions/interface.ts';
 import { type BackendOptions, type HostPlan, NetworkBackend } from './host/backend.ts';
 import type { HostNetwork, HostNetworkStatus } from './host/host-network.ts';
@@ -88,7 +89,7 @@ export interface Networks {
 }
 
 export async function createNetworks(options: NetworksOptions): Promise<Networks> {
-  const core = new NetworkCore(options);
+  const core = createCore(options);
   core.functions.register('ipsec', { ...ipsecHooks(core), isTunnel: true });
   core.functions.register('wireguard', { ...wireguardHooks(core), isTunnel: true });
   core.functions.register(relayKind, {});

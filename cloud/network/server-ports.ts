@@ -1,6 +1,7 @@
 /** The view of a port for the compute and metadata services. */
 import type { NetworkCore } from './core.ts';
-import type { HostRoute, Port, Subnet } from './model/documents.ts';
+import type { HostRoute, Subnet } from './model/document.ts';
+import type { Port } from './model/documents.ts';
 import { statusOf } from './resources/ports/views.ts';
 
 export interface ServerAddress {

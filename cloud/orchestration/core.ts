@@ -2,17 +2,84 @@
 import type { Kysely, Transaction } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import type { TaskPool } from '#common';
+import type { SourceReader } from '#core/api';
 import { ServiceCore, type ServiceParts } from '#core/api';
 import type { Operations } from '#core/operations';
 import type { OrchestrationSettings } from '#core/schemas/orchestration/settings';
-import type { HiddenParameters } from './jobs/mask.ts';
-import type { StackContext } from './resource-runtime/live-resource.ts';
-import type { ResourceRecord } from './resource-runtime/state.ts';
-import type { Content } from './stack-model/content.ts';
-import type { TemplateStore } from './stack-model/fetch-files.ts';
-import type { StackTables } from './tables.ts';
+import type { ResourceRecord } from './resource-runtime/resource-record.ts';
+import type { StackRow, StackTables } from './tables.ts';
 import type { StackDefinition } from './template/definition.ts';
+import type { Environment } from './template/environment.ts';
+import type { Value, ValueMap } from './template/value-types.ts';
 import type { NestedStacks, Service } from './types/type.ts';
+
+export interface StackContext {
+  readonly core: StackCore;
+  readonly stack: StackRow;
+  readonly content: Content;
+  readonly siblings: readonly ResourceRecord[];
+  /** Set while intrinsic functions are evaluated. Otherwise the resource acts as its author. */
+  readonly evaluation?: Evaluation;
+}
+
+export interface Evaluation {
+  token(): Promise<string>;
+}
+
+export interface TemplateReader extends SourceReader {
+  readonly projectId: string;
+}
+
+export interface TemplateStore {
+  /** Undefined for a URL that is not allowed. */
+  read(url: string, reader: TemplateReader, bytesMax: number): Promise<Uint8Array | undefined>;
+  readAll(
+    container: string,
+    reader: TemplateReader,
+    bytesMax: number,
+  ): Promise<Readonly<Record<string, Uint8Array>>>;
+}
+
+export interface HiddenParameters {
+  readonly names: readonly string[];
+  readonly texts: readonly string[];
+  /** Whether a template has a function that can make a secret unrecognizable. */
+  readonly transforms: boolean;
+  /** Whether a template may read a key manager payload, which the stack cannot mask. */
+  readonly readsPayloads: boolean;
+}
+
+export interface Content {
+  /** Source text, or an already parsed document. */
+  readonly template: Value;
+  readonly environment: Environment;
+  readonly files: Readonly<Record<string, string>>;
+  /** The author's delegation. Earlier releases stored none, so use `authorOf`. */
+  readonly author?: string;
+  /** For a nested stack whose template uses `resource_facade`. */
+  readonly facade?: ValueMap;
+  /** For a restore: the snapshot data of each resource, by name. */
+  readonly restore?: ValueMap;
+  /** For an adoption: the adoption data of each resource, by name. */
+  readonly adopt?: ValueMap;
+  /** For a nested stack in a snapshot: the root's snapshot, and this stack's path in it. */
+  readonly snapshot?: { readonly id: string; readonly path: string };
+  /** For a nested stack: the parent's revision that requested a suspension, check or the like. */
+  readonly visit?: number;
+  /** For an update: whether each resource is inspected first, and its drift repaired. */
+  readonly converge?: boolean;
+  /** For a rollback of this stack or an ancestor: the start of the change that it undoes. */
+  readonly rollback?: { readonly sinceUs: number };
+  /**
+   * For a nested stack: it keeps replaced resources until its parent commits. With `while-room`, a
+   * rolling update may delete them earlier if it runs out of capacity.
+   */
+  readonly defers?: 'always' | 'while-room';
+  /** For a nested stack: this revision only deletes what earlier ones have left. */
+  readonly isCleanup?: true;
+  /** For the deletion of a nested stack: an update requested it, not a user. */
+  readonly isAutomatic?: true;
+}
 
 export type Db = Kysely<StackTables>;
 export type Tx = Transaction<StackTables>;

@@ -3,10 +3,15 @@
 export { orchestrationMigrations } from '#core/schemas/orchestration/migrations/index';
 export { orchestrationSettings } from '#core/schemas/orchestration/settings';
 export type { StackCaller } from './caller.ts';
-export type { CallService, HourlyPrice, LoadHistory } from './core.ts';
+export type {
+  CallService,
+  HourlyPrice,
+  LoadHistory,
+  TemplateReader,
+  TemplateStore,
+} from './core.ts';
 export { metadataAddress } from './deployments/address.ts';
 export type { StackOperators } from './operators.ts';
 export { createOrchestration, type Orchestration } from './orchestration.ts';
-export type { TemplateReader, TemplateStore } from './stack-model/fetch-files.ts';
 export { collectLocalFiles } from './stack-model/local-files.ts';
 export { dataLossView } from './stack-model/losses.ts';

@@ -10,7 +10,7 @@ import { tablesOf, updateRows } from '#core/state';
 import { collectLocalFiles } from './stack-model/local-files.ts';
 import type { StackTables } from './tables.ts';
 import { noEnvironment } from './template/environment.ts';
-import { Numeral } from './template/value.ts';
+import { Numeral } from './template/value-types.ts';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 
 let cloud: StackCloud;

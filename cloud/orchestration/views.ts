@@ -1,8 +1,8 @@
 /** The API representations of stacks, resources and events. */
 
-import { isoSeconds, messageOf } from '#common';
+import { messageOf } from '#common';
 import type { Request } from './caller.ts';
-import type { ResourceRecord } from './resource-runtime/state.ts';
+import type { ResourceRecord } from './resource-runtime/resource-record.ts';
 import type { StackValues } from './resource-runtime/values.ts';
 import { reasonOf, statusOf } from './stack-model/status.ts';
 import type { StackView } from './stack-model/view.ts';
@@ -11,12 +11,12 @@ import type { OutputDefinition, ResourceDefinition } from './template/definition
 import type { Environment } from './template/environment.ts';
 import { UnknownValue } from './template/language.ts';
 import { parameterText } from './template/parameters.ts';
-import { textOf, type Value, type ValueMap } from './template/value.ts';
+import { textOf } from './template/value.ts';
+import type { Value, ValueMap } from './template/value-types.ts';
+import { timeOf } from './time-of.ts';
 import { displayedStatus } from './workflows/hooks.ts';
 
 type Base = Pick<Request, 'baseUrl'>;
-
-export const timeOf = (us: number | string): string => isoSeconds(Number(us));
 
 const timeOrNull = (us: number | null) => (us === null ? null : timeOf(us));
 

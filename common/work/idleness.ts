@@ -5,8 +5,9 @@
  *
  * No guarantee may depend on the pace of a poll that is slowed.
  */
+
+import type { BaseLogger } from 'pino';
 import type { Clock, Timer } from '../clock.ts';
-import type { Logger } from '../log.ts';
 
 const idleAfterMs = 60_000;
 export const idlePollMs = 30_000;
@@ -78,14 +79,19 @@ export function untilRestingTick(clock: Clock): number {
   return leftMs < restingTickMsMin ? leftMs + restingTickMs : leftMs;
 }
 
+/** The part of a `Logger` that this file uses. */
+interface Observed extends BaseLogger {
+  readonly idleness?: Idleness | undefined;
+}
+
 /** Returns all polls of the process to their usual pace. */
-export function noteActivity(log: Logger): void {
+export function noteActivity(log: Observed): void {
   log.idleness?.note();
 }
 
 /** `clock.after` for a poll that is no job. */
 export function pollAfter(
-  { clock, log }: { readonly clock: Clock; readonly log: Logger },
+  { clock, log }: { readonly clock: Clock; readonly log: Observed },
   delayMs: number,
   run: () => void,
 ): Timer {

@@ -2,9 +2,10 @@
  * Which background work of a process keeps failing. A loop reports each failure and each success;
  * work is listed once it has failed three times over half a minute with no success in between.
  */
+
+import type { BaseLogger } from 'pino';
 import type { Clock } from '../clock.ts';
 import { isFailure, messageOf, systemCodeOf } from '../failure.ts';
-import type { Logger } from '../log.ts';
 import { type JobName, JobProgress, type JobTracker } from './job-progress.ts';
 
 export interface Work {
@@ -91,17 +92,22 @@ export class WorkHealth {
   }
 }
 
-export function reportFailure(log: Logger, work: Work, error: unknown): void {
+/** The part of a `Logger` that this file uses. */
+interface Observed extends BaseLogger {
+  readonly work?: WorkHealth | undefined;
+}
+
+export function reportFailure(log: Observed, work: Work, error: unknown): void {
   log.work?.failed(work, error);
 }
 
 /** Also for work that has ended for good. */
-export function reportSuccess(log: Logger, work: Work): void {
+export function reportSuccess(log: Observed, work: Work): void {
   log.work?.succeeded(work);
 }
 
 /** Lists a job in `pileus status` from its first report until the tracker is closed. */
-export function trackJob(log: Logger, job: JobName): JobTracker {
+export function trackJob(log: Observed, job: JobName): JobTracker {
   return log.work?.jobs.track(job) ?? { report: () => {}, close: () => {} };
 }
 

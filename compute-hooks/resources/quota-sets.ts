@@ -12,7 +12,7 @@ import {
 import type { ComputeCore } from '../core.ts';
 import { refused, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { olderQuotaLimits, resourceOf } from '../quotas.ts';
+import { olderQuotaLimits, resourceOf } from '../quota-declarations.ts';
 import type { View } from './servers/server-views.ts';
 
 const counted = [

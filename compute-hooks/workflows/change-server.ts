@@ -2,20 +2,14 @@
  * The workflow for changes of an existing server. One idempotent step applies the change and
  * returns the new row. A second step deletes what it replaced, once it can no longer fail.
  */
-import Type, { type Static } from 'typebox';
 import { Failure, isFailure } from '#common';
-import {
-  declareWorkflow,
-  type Operation,
-  rerunLater,
-  type SavedState,
-  type Workflow,
-} from '#core/operations';
+import { declareWorkflow, type Operation, rerunLater, type Workflow } from '#core/operations';
 import { tablesOf } from '#core/state';
-import type { ComputeCore, Tx } from '../core.ts';
+import type { ComputeCore } from '../core.ts';
 import { endMigration } from '../moves.ts';
 import { change, failureOf, finish } from '../operations.ts';
 import type { ComputeTables, ServerRow } from '../tables.ts';
+import { type Change, Input } from './changes/change.ts';
 import { deviceChanges } from './changes/devices.ts';
 import { evacuationChanges } from './changes/evacuate.ts';
 import { imageChanges } from './changes/images.ts';
@@ -27,45 +21,6 @@ import { retireChanges } from './changes/retire.ts';
 import { shelveChanges } from './changes/shelve.ts';
 import { swapChanges } from './changes/swap-volume.ts';
 import { getServer } from './parts.ts';
-
-const Input = Type.Object({
-  serverId: Type.String(),
-  change: Type.String(),
-  input: Type.Record(Type.String(), Type.Unknown()),
-});
-
-export interface ChangeStep {
-  readonly server: ServerRow;
-  readonly input: Readonly<Record<string, unknown>>;
-  readonly operation: Operation;
-  readonly signal: AbortSignal;
-  progress(done: number, total: number, unit?: string): void;
-  /** Writes to the row immediately, for state that must survive an interruption. */
-  write(values: Partial<ServerRow>): Promise<void>;
-}
-
-export interface ChangeResult {
-  readonly row?: Partial<ServerRow>;
-  /** Runs the change again, with `remember` added to the operation's memory. */
-  readonly again?: true;
-  readonly remember?: SavedState;
-  commit?(transaction: Tx): Promise<void>;
-}
-
-export interface Change {
-  run(core: ComputeCore, step: ChangeStep): Promise<ChangeResult | undefined>;
-  /** Runs in the transaction that ends a failed operation. */
-  failed?(
-    core: ComputeCore,
-    transaction: Tx,
-    input: Static<typeof Input> & { readonly operation: Operation },
-  ): Promise<void>;
-  undo?(core: ComputeCore, step: Omit<ChangeStep, 'progress'>): Promise<void>;
-  /** The request reserves a volume or a port, which `undo` releases even if `run` never ran. */
-  readonly isBegunByRequest?: true;
-  /** Deletes what a successful change has replaced. */
-  release?(core: ComputeCore, step: Pick<ChangeStep, 'input'>): Promise<void>;
-}
 
 const changes: Readonly<Record<string, Change>> = {
   ...powerChanges,

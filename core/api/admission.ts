@@ -1,6 +1,6 @@
 /** Admission control: serves, queues or rejects requests, sharing each pool fairly by tenant. */
 import { Failure, FairGate, Shares } from '#common';
-import type { Caller } from './routes.ts';
+import type { Caller, Queue } from './routes.ts';
 
 export interface AdmissionBounds {
   /** Per service. Reads and writes are counted separately. */
@@ -10,9 +10,6 @@ export interface AdmissionBounds {
   readonly streamsMax: number;
   readonly connectionsMax: number;
 }
-
-/** `own`: the route has its own fair queue. */
-export type Queue = 'reads' | 'changes' | 'streams' | 'own';
 
 /** The tenant that a caller counts against: the project, or the user if there is none. */
 export const tenantOf = ({ userId, projectId }: Pick<Caller, 'userId' | 'projectId'>): string =>

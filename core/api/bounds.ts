@@ -1,6 +1,12 @@
 /** Limits of the API port. The data plane imports this file, and no other of this module. */
 import type { AdmissionBounds } from './admission.ts';
-import type { PipelineBounds } from './request-pipeline.ts';
+
+export interface PipelineBounds {
+  /** A streaming connection is closed after this long without traffic. */
+  readonly streamIdleMs: number;
+  /** How long an unread body is drained before its connection is closed. */
+  readonly drainMs: number;
+}
 
 export interface ApiBounds extends PipelineBounds, AdmissionBounds {
   readonly bodyBytesMax: number;

@@ -13,6 +13,7 @@ import {
 } from '#common';
 import { type Admission, tenantOf } from './admission.ts';
 import { type AuditParts, RequestAudit } from './audit/request-audit.ts';
+import type { PipelineBounds } from './bounds.ts';
 import { apiBounds } from './bounds.ts';
 import type { Creations } from './creations/creations.ts';
 import { findCreated } from './creations/find-created.ts';
@@ -65,13 +66,6 @@ export interface ApiService<C extends Caller> {
   /** An additional request ID header for older clients. */
   readonly olderRequestId?: string;
   readonly versions?: Microversions;
-}
-
-export interface PipelineBounds {
-  /** A streaming connection is closed after this long without traffic. */
-  readonly streamIdleMs: number;
-  /** How long an unread body is drained before its connection is closed. */
-  readonly drainMs: number;
 }
 
 export interface ApiServerParts extends AuditParts {

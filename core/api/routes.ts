@@ -1,10 +1,12 @@
 /** Route declarations: method, path, policy rule, schema and handler. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Static, TSchema } from 'typebox';
-import type { Queue } from './admission.ts';
 import type { VersionRange } from './microversions.ts';
 import type { PolicyCredentials, PolicyTarget } from './policy.ts';
 import type { StreamSource } from './streams.ts';
+
+/** `own`: the route has its own fair queue. */
+export type Queue = 'reads' | 'changes' | 'streams' | 'own';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 

@@ -23,10 +23,15 @@ import { findRow, type State } from '#core/state';
 import { AuditIntake, type IntakeOptions } from './audit-intake.ts';
 import { appendAudit, findCursor, lastCursor } from './audit-order.ts';
 import type { AuditRow, JournalTables } from './migrations.ts';
-import type { ResourceRef } from './resource-names.ts';
 import type { JournalSettings } from './settings.ts';
 
 export type { AuditRecord };
+
+export interface ResourceRef {
+  readonly service: string;
+  readonly type: string;
+  readonly id: string;
+}
 
 export interface AuditFilter {
   readonly userId?: string | undefined;

@@ -1,7 +1,7 @@
 /** The names of resources for audit records, read from the services' tables by primary key. */
 
 import type { State } from '#core/state';
-import type { AuditTrail } from './audit.ts';
+import type { AuditTrail, ResourceRef } from './audit.ts';
 
 type Rows = Record<
   string,
@@ -61,12 +61,6 @@ const documentTables: Readonly<Record<string, string>> = {
   network: 'network_object',
   balancer: 'balancer_object',
 };
-
-export interface ResourceRef {
-  readonly service: string;
-  readonly type: string;
-  readonly id: string;
-}
 
 export async function findResourceName(
   state: State,

@@ -1,7 +1,7 @@
 /** Releases or cancels an operation that was held after a restore, with its held descendants. */
 import type { Transaction } from 'kysely';
 import { Value } from 'typebox/value';
-import type { Observe } from './operations.ts';
+import type { Observe } from './record.ts';
 import { holds, type OperationRow, operationOf } from './record.ts';
 import type { OperationStore, Tx } from './store.ts';
 import type { Workflow } from './workflow.ts';

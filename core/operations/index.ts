@@ -14,6 +14,7 @@ export type { Waker } from './redis-waker.ts';
 /** The Redis client is loaded only if Redis is configured. */
 export const loadWaker = () => import('./redis-waker.ts');
 
+export type { SavedState } from './record.ts';
 export { hasEnded, type Operation, type OperationState } from './record.ts';
 export type { RestoreState } from './restore-state.ts';
 export { type OperationSettings, operationSettings } from './settings.ts';
@@ -22,7 +23,6 @@ export {
   type NewOperation,
   type Outcome,
   rerunLater,
-  type SavedState,
   type Step,
   type StepContext,
   type StepResult,

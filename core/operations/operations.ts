@@ -18,6 +18,7 @@ import { Executor } from './executor.ts';
 import { dropHeld, releaseHeld } from './held.ts';
 import { listOperations } from './listing.ts';
 import { operationMeters } from './meters.ts';
+import type { Observe } from './record.ts';
 import {
   hasEnded,
   holds,
@@ -49,8 +50,6 @@ export interface OperationsOptions {
   /** For tests: called at every crash point. */
   readonly reached?: (point: string) => void;
 }
-
-export type Observe = (transaction: AnyTransaction, operation: Operation) => Promise<void>;
 
 export interface Operations {
   readonly restore: RestoreState;

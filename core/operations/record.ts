@@ -1,6 +1,11 @@
 /** The stored rows and the public view of operations. */
 import type { FailureKind } from '#common';
-import type { SavedState } from './workflow.ts';
+import type { AnyTransaction } from '#core/state';
+
+/** State that steps save for later ones, stored as JSON. Must not contain secrets. */
+export type SavedState = Readonly<Record<string, unknown>>;
+
+export type Observe = (transaction: AnyTransaction, operation: Operation) => Promise<void>;
 
 /** `succeeded`, `failed` and `cancelled` are final; the last two follow a rollback. */
 export type OperationState =

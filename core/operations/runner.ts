@@ -23,8 +23,8 @@ import {
 } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
 import type { ChildStarter } from './children.ts';
-import type { Observe } from './operations.ts';
 import { Progress } from './progress.ts';
+import type { Observe } from './record.ts';
 import { hasEnded, holds, type OperationError, type OperationRow, operationOf } from './record.ts';
 import type { OperationSettings } from './settings.ts';
 import { leaseOf, noWakeUp, type OperationStore } from './store.ts';

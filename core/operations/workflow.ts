@@ -3,10 +3,7 @@ import type { Transaction } from 'kysely';
 import type { Static, TSchema } from 'typebox';
 import type { Clock } from '#common';
 import type { PoolName } from './pools.ts';
-import type { Operation } from './record.ts';
-
-/** State that steps save for later ones, stored as JSON. Must not contain secrets. */
-export type SavedState = Readonly<Record<string, unknown>>;
+import type { Operation, SavedState } from './record.ts';
 
 /** A step must pass its abort signal on to everything that it waits for. */
 export interface StepContext<I> {

@@ -4,10 +4,21 @@ import { ServiceCore, type ServiceParts } from '#core/api';
 import type { Operations } from '#core/operations';
 import type { Quotas } from '#core/quotas';
 import { type DataKeys, PayloadCipher } from './encryption.ts';
-import type { KeyCopies } from './key-copies.ts';
-import { quotaDeclarations } from './quotas.ts';
+import { quotaDeclarations } from './quota-declarations.ts';
 import type { SecretSettings } from './settings.ts';
 import type { SecretTables } from './tables.ts';
+
+export interface KeyCopy {
+  readonly key: Buffer;
+  readonly projectId: string;
+}
+
+/** Stores the copies, encrypted with the cluster's secret. */
+export interface KeyCopies {
+  find(id: string): Promise<KeyCopy | undefined>;
+  put(id: string, copy: KeyCopy): Promise<void>;
+  delete(id: string): Promise<void>;
+}
 
 export type Db = Kysely<SecretTables>;
 export type Tx = Transaction<SecretTables>;

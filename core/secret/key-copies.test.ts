@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { tablesOf } from '#core/state';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
-import type { KeyCopy } from './key-copies.ts';
+import type { KeyCopy } from './core.ts';
 import { secretMigrations } from './migrations/index.ts';
 import type { SecretTables } from './tables.ts';
 import { memoryCopies, projects, startSecretCloud } from './testing/cloud.ts';

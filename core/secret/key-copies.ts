@@ -11,20 +11,8 @@
 
 import { type BackgroundWork, Failure, isFailure } from '#common';
 import { findRow, findRows, insertRows } from '#core/state';
-import type { SecretCore, Tx } from './core.ts';
+import type { KeyCopy, SecretCore, Tx } from './core.ts';
 import type { SecretRow } from './tables.ts';
-
-export interface KeyCopy {
-  readonly key: Buffer;
-  readonly projectId: string;
-}
-
-/** Stores the copies, encrypted with the cluster's secret. */
-export interface KeyCopies {
-  find(id: string): Promise<KeyCopy | undefined>;
-  put(id: string, copy: KeyCopy): Promise<void>;
-  delete(id: string): Promise<void>;
-}
 
 export const keyBits = 256;
 const batchMax = 100;

@@ -5,7 +5,7 @@ import { Failure, type Random } from '#common';
 import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
-import type { KeyCopies, KeyCopy } from './key-copies.ts';
+import type { KeyCopies, KeyCopy } from './core.ts';
 
 const schema = Type.Object({ projectId: Type.String(), sealed: Type.String() });
 

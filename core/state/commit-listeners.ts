@@ -1,7 +1,11 @@
 /** Callbacks that run after a transaction commits, and never after a rollback. */
 import type { Transaction } from 'kysely';
 import { Failure } from '#common';
-import type { AnyTransaction } from './state.ts';
+
+/** A transaction with any table types. `$extendTables` keeps the executor, which identifies it. */
+export interface AnyTransaction {
+  getExecutor(): object;
+}
 
 type Work<T> = (transaction: Transaction<unknown>) => Promise<T>;
 

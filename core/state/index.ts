@@ -1,5 +1,6 @@
 /** The control plane's database, opened once and shared by all services. */
 
+export type { AnyTransaction } from './commit-listeners.ts';
 export {
   type InsertedRow,
   type InsertObserver,
@@ -11,14 +12,7 @@ export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
 export type { CommitLog, Exclusively, LoggedStatement } from './sqlite/commit-log.ts';
 export { checkLoggedFile, replayLog } from './sqlite/logged-file.ts';
-export {
-  type AnyTransaction,
-  isPostgres,
-  openState,
-  type State,
-  type StateOptions,
-  tablesOf,
-} from './state.ts';
+export { isPostgres, openState, type State, type StateOptions, tablesOf } from './state.ts';
 export { addColumns, createIndex, createTable, type MigrationDb } from './table-builder.ts';
 
 /** Loaded lazily, because it imports PostgreSQL's client. */

@@ -2,6 +2,7 @@
 
 import { type Kysely, PostgresAdapter, Transaction } from 'kysely';
 import { type Clock, type Disk, Failure, type Logger, type Random, systemRandom } from '#common';
+import type { AnyTransaction } from './commit-listeners.ts';
 import { CommitListeners } from './commit-listeners.ts';
 import type { Engine } from './engine.ts';
 import { withInsertReporting } from './insert-observer.ts';
@@ -32,11 +33,6 @@ export interface StateOptions {
 export interface TransactionOptions {
   /** Serializes transactions across processes, for rows so contended that retries cost more. */
   readonly lock?: string;
-}
-
-/** A transaction with any table types. `$extendTables` keeps the executor, which identifies it. */
-export interface AnyTransaction {
-  getExecutor(): object;
 }
 
 /** Types another module's transaction with this module's tables. */

@@ -5,7 +5,8 @@
 import { isIPv6 } from 'node:net';
 import { unlessMissing } from '#core/operations';
 import { deleteRows, insertRows, updateRows } from '#core/state';
-import type { Tx, VolumeCore } from './core.ts';
+import type { VolumeCore } from './core.ts';
+import type { Tx } from './database.ts';
 import type { EngineCredentials } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
 import { needsTls } from './exports/listeners.ts';

@@ -1,9 +1,9 @@
 /** The volume service's shared state and dependencies. */
-import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts, type VolumeKeys } from '#core/api';
 import type { Operations } from '#core/operations';
 import { type Quotas, unlimited } from '#core/quotas';
 import type { AnyTransaction } from '#core/state';
+import type { Tx } from './database.ts';
 import type {
   BackupStores,
   Projects,
@@ -14,13 +14,10 @@ import type {
 } from './engine.ts';
 import type { ExportListeners } from './exports/listeners.ts';
 import type { MirrorLink, VolumeMirrors } from './mirrors/mirror-link.ts';
-import { quotaDeclarations, resourceOf } from './quotas.ts';
+import { quotaDeclarations, resourceOf } from './quota-declarations.ts';
 import type { BackupCatalog } from './recovery/backup-catalog.ts';
 import type { VolumeSettings } from './settings.ts';
 import type { VolumeTables } from './tables.ts';
-
-export type Db = Kysely<VolumeTables>;
-export type Tx = Transaction<VolumeTables>;
 
 export interface VolumeCoreOptions extends ServiceParts {
   readonly operations: Operations;

@@ -2,7 +2,8 @@
 import type { ServerVolumes, VolumeForServer, VolumeTermination } from '#core/api';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
-import type { Db, Tx, VolumeCore } from './core.ts';
+import type { VolumeCore } from './core.ts';
+import type { Db, Tx } from './database.ts';
 import { notFound, volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { planServerReimage, reimageForServer } from './reimage.ts';

@@ -2,36 +2,17 @@
 
 import { type Facts, isFailure } from '#common';
 import { insertRows } from '#core/state';
-import type { Tx, VolumeCore } from './core.ts';
+import type { VolumeCore } from './core.ts';
+import type { Tx } from './database.ts';
 import { volumeFailure } from './failures.ts';
 import { isOperator, operatorUser } from './operator/parts.ts';
-import type { VolumeSettings } from './settings.ts';
+import { resourceOf, service } from './quota-declarations.ts';
 import type { Requester } from './status/operations.ts';
 import { recordVolumeUsage } from './status/usage.ts';
 import type { SnapshotRow, VolumeRow } from './tables.ts';
 
 /** Amounts by quota name. */
 export type VolumeQuotaAmounts = Readonly<Record<string, number>>;
-
-const service = 'volume';
-
-export function quotaDeclarations(settings: VolumeSettings) {
-  const limits = {
-    volumes: settings.volumesPerProject,
-    snapshots: settings.snapshotsPerProject,
-    gigabytes: settings.gigabytesPerProject,
-    backups: settings.backupsPerProject,
-    backup_gigabytes: settings.backupGigabytesPerProject,
-    groups: settings.groupsPerProject,
-    per_volume_gigabytes: settings.volumeGigabytesMax,
-  };
-  return Object.entries(limits).map(([name, defaultLimit]) => ({
-    resource: resourceOf(name),
-    defaultLimit,
-  }));
-}
-
-export const resourceOf = (name: string): string => `${service}.${name}`;
 
 /** The names of a volume type's quotas, which are unlimited by default. */
 export function typeQuotas(typeName: string): readonly string[] {

@@ -1,7 +1,8 @@
 /** Row lookups for requests. A row that the caller may not see is reported as missing. */
 import { updateRows } from '#core/state';
 import { isVisible, parameter, type Request } from './caller.ts';
-import type { Db, Tx, VolumeCore } from './core.ts';
+import type { VolumeCore } from './core.ts';
+import type { Db, Tx } from './database.ts';
 import { notFound } from './failures.ts';
 import type {
   AttachmentRow,

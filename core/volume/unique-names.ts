@@ -1,7 +1,7 @@
 /** Lets a client repeat a creation whose answer was lost, without getting a second resource. */
 import { findRows } from '#core/state';
 import { flagOf } from './caller.ts';
-import type { Tx } from './core.ts';
+import type { Tx } from './database.ts';
 import { volumeFailure } from './failures.ts';
 import type { VolumeRow } from './tables.ts';
 

@@ -1,5 +1,5 @@
 /** Volume rows with the attachments, type and transfer that their status and view need. */
-import type { Db, Tx } from './core.ts';
+import type { Db, Tx } from './database.ts';
 import { volumeStatus } from './status/status.ts';
 import type { AttachmentRow, TypeRow, VolumeRow } from './tables.ts';
 

@@ -6,7 +6,8 @@
  *     `refuseClients` reads it for the request, and the workflow again once it has the volume.
  */
 import { findRows } from '#core/state';
-import type { Tx, VolumeCore } from './core.ts';
+import type { VolumeCore } from './core.ts';
+import type { Tx } from './database.ts';
 import type { EngineWriter } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
 import { volumeFailure } from './failures.ts';

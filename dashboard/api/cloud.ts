@@ -1,8 +1,36 @@
 /** Health, devices, the ring and compute hosts, from the control API. */
 import { Collection } from '../live/collection.ts';
-import type { LossForecast, Machine } from './cluster/machines.ts';
 import type { JoinedRegion } from './cluster/regions.ts';
 import { call, hasStatus, Problem } from './http.ts';
+
+export interface LossForecast {
+  readonly survives: boolean;
+  readonly consequences: readonly {
+    readonly subject: string;
+    readonly severity: 'degraded' | 'outage' | 'data-loss';
+    readonly text: string;
+    readonly remedy?: string;
+  }[];
+}
+
+export interface Machine {
+  readonly name: string;
+  readonly address: string;
+  readonly region: number | null;
+  readonly kind: 'member' | 'storage' | 'compute';
+  readonly state: 'up' | 'catching-up' | 'down';
+  readonly since: string | null;
+  readonly controller: boolean;
+  readonly devices: readonly string[];
+  readonly ifLost: LossForecast;
+  readonly dashboard?: string;
+  readonly maintenance?: {
+    readonly state: 'entering' | 'active';
+    readonly reason: string | null;
+    readonly pending: readonly string[];
+  };
+  readonly drain?: { readonly text: string };
+}
 
 export const cloudPath = '/api/control/v1/cloud';
 

@@ -6,6 +6,7 @@ import type { IconName } from '../components/icon.tsx';
 import { lazy } from '../components/lazy.tsx';
 import { w } from '../i18n/index.ts';
 import { currentLocation } from '../routes.ts';
+import type { QuickForm } from './home/home.tsx';
 import { Home } from './home/home.tsx';
 
 const Buckets = lazy(async () => (await import('./buckets/buckets.tsx')).Buckets);
@@ -305,12 +306,6 @@ export const isFolded = (title: string): boolean =>
 export function currentRoute(): Route {
   const [first] = currentLocation.value.path;
   return allRoutes().find(({ name }) => name === (first === 'hosts' ? 'machines' : first)) ?? home;
-}
-
-export interface QuickForm {
-  readonly label: string;
-  readonly icon: IconName;
-  readonly href: string;
 }
 
 /** The creation forms that the home page and the search open directly. */

@@ -13,7 +13,7 @@
  */
 import type { Clock } from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
-import type { Peers } from '#membership/members/member-interfaces';
+import type { Peers } from '#membership/members/member';
 import type { HeartbeatReports } from '#membership/members/mesh/heartbeat-reports';
 import { isQuorum } from '#membership/record/replicated-record';
 

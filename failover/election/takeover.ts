@@ -13,7 +13,8 @@ import {
   stateIn,
   type Verdict,
 } from '#membership/members/liveness/verdict';
-import type { Leadership, Peers, SharedState } from '#membership/members/member-interfaces';
+import type { Peers } from '#membership/members/member';
+import type { Leadership, SharedState } from '#membership/members/member-interfaces';
 import { findOutOfService } from '#membership/record/planned-work';
 
 export interface SuccessionParts {

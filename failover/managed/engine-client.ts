@@ -6,7 +6,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, isFailure, messageOf } from '#common';
-import type { Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
 import { type EtcdMember, urlOf } from './plan.ts';
 
 const { Optional: optional } = Type;

@@ -1,5 +1,5 @@
 /** The configuration of etcd, Patroni and PostgreSQL. Decision 59 explains the values. */
-import type { Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
 import { leaseMs } from '../election/candidate.ts';
 import type { EngineFolder } from './engine-folder.ts';
 import { endpointOf, type ManagedDatabasePlan, urlOf } from './plan.ts';

@@ -5,7 +5,7 @@
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import type { Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
 import type { EngineClient } from './engine-client.ts';
 import { parkedAddress } from './etcd-addresses.ts';
 import { urlOf } from './plan.ts';

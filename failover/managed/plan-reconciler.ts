@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, ifReachable, isFailure } from '#common';
 import { areLinked } from '#membership/members/liveness/verdict';
-import type { Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
 import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type DatabaseReplicaStatus,

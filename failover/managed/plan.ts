@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import type { Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
 
 const EtcdMember = Type.Object({
   name: Type.String({ pattern: '^[a-z0-9]+$' }),

@@ -10,7 +10,7 @@ import {
 } from '#common';
 import { stateSettings } from '#core/state/settings';
 import { decideVerdict } from '#membership/members/liveness/verdict';
-import type { Member, Peers } from '#membership/members/member-interfaces';
+import type { Member, Peers } from '#membership/members/member';
 import type { FailoverContext, FailoverMember } from '../election/failover-member.ts';
 
 const unused = (): never => {

@@ -3,7 +3,8 @@ import { hostname } from 'node:os';
 import { Failure, type ProcessContext } from '#common';
 import type { HostLeases, EnrolledHosts as Registry } from '#compute-hooks';
 import type { NetworkSettings } from '#core/schemas/network/settings';
-import type { ControllerMember, Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
+import type { ControllerMember } from '#membership/members/member-interfaces';
 import { portOf } from '#membership/ports';
 import type { Greeting } from '../greeting.ts';
 import {

@@ -35,7 +35,7 @@ import type { CheckSettings } from './member-parts.ts';
 import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
 import { HeartbeatReports } from './mesh/heartbeat-reports.ts';
 import { Mesh, memberOf } from './mesh/mesh.ts';
-import type { Heartbeat } from './mesh/peer.ts';
+import type { Heartbeat } from './mesh/short-heartbeats.ts';
 import type { MeshTransport } from './mesh/transport.ts';
 
 export interface CoreParts {

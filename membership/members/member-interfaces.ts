@@ -1,6 +1,5 @@
 /** The interfaces that a member offers to its roles, including those of `failover/`. */
 
-import type { Duplex } from 'node:stream';
 import type { Undo } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import type { Cluster } from '#quorum';
@@ -14,38 +13,13 @@ import type { ServiceSet } from '../endpoints.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import type { Membership } from '../membership.ts';
 import type { BaseAddress } from '../ports.ts';
-import type { MemberEntry } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import type { ProblemKind } from '../status/problem-kinds.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { RingControl } from './controller/ring-control.ts';
-import type { Verdict } from './liveness/verdict.ts';
+import type { Member, Peers } from './member.ts';
 import type { Program } from './member-parts.ts';
 import type { HeartbeatReports } from './mesh/heartbeat-reports.ts';
-
-export type Member = Omit<MemberEntry, 'state' | 'devices' | 'isPlaced'>;
-
-/** Calls and streams between members, over mutual TLS. A member can also call itself. */
-export interface Peers {
-  readonly self: Member;
-  /** In order of joining, including this one. A joining machine is listed once it has started. */
-  list(): readonly Member[];
-  /** Called when the list or a member's reachability changes. Returns how to unsubscribe. */
-  follow(listener: () => void): () => void;
-  /**
-   * Whether calls and streams reach it, directly or through a third member. Those to a silent
-   * member fail after about 3 s.
-   */
-  isReachable(name: string): boolean;
-  /** Who is alive, by the reports of all members. Whatever acts on a member's death asks this. */
-  verdict(): Verdict;
-  /** `calls` is a plain object of async functions, with the types that `wire/rpc/` can carry. */
-  offer<Calls extends object>(service: string, calls: Calls): void;
-  /** Survives reconnections. Calls fail `unreachable`, also before the service is offered. */
-  of<Calls extends object>(member: string, service: string): Calls;
-  accept(protocol: string, take: (socket: Duplex, from: Member) => void): void;
-  connect(member: string, protocol: string): Promise<Duplex>;
-}
 
 export interface Controller {
   readonly name: string;

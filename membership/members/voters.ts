@@ -1,7 +1,7 @@
 /** The reachable voters, which decide whether another member could become the controller. */
 import { runsOlderRelease } from './liveness/successors.ts';
 import { stateIn } from './liveness/verdict.ts';
-import type { Peers } from './member-interfaces.ts';
+import type { Peers } from './member.ts';
 
 function votersOf(peers: Peers): readonly string[] {
   const all = peers.list().map(({ name }) => name);

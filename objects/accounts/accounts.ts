@@ -3,7 +3,7 @@
 import { afterPrefix } from '#common';
 import type { ListEntry, RowValue, StoredRow } from '#quorum';
 import type { CacheReadStart } from '../containers/container-cache.ts';
-import { countedOf } from '../containers/container-holdings.ts';
+import { countedOf } from '../containers/counted-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { noFields } from '../fields.ts';
 import { decodeContainer, decodeContainerEntry } from '../rows/container-row.ts';

@@ -6,8 +6,9 @@
 
 import { inParallel, isFailure, messageOf, unlessLate } from '#common';
 import type { Code } from '#quorum';
-import { countedOf, countInDetail } from '../containers/container-holdings.ts';
+import { countInDetail } from '../containers/container-holdings.ts';
 import type { Container } from '../containers/container-service.ts';
+import { countedOf } from '../containers/counted-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { accountLimits, containerLimit, noLimit } from '../quotas/quota-limits.ts';
 import type { AccountService } from './account-service.ts';

@@ -1,6 +1,7 @@
 /** Tracks the containers that this worker has changed, until `RecentUsage` collects them. */
-import { type CountedContainer, countedOf } from '../containers/container-holdings.ts';
+
 import type { Container } from '../containers/container-service.ts';
+import { type CountedContainer, countedOf } from '../containers/counted-container.ts';
 
 /** The creation or deletion of a container. */
 export interface ContainerEvent extends CountedContainer {

@@ -1,16 +1,12 @@
 /** Counts what an account stores, container by container. */
 import { inParallel } from '#common';
-import {
-  countedOf,
-  countHoldings,
-  noHoldings,
-  type PartCounter,
-} from '../containers/container-holdings.ts';
+import { countHoldings, noHoldings, type PartCounter } from '../containers/container-holdings.ts';
+import type { ContainerName } from '../containers/container-name.ts';
 import type { Container, Holdings } from '../containers/container-service.ts';
+import { countedOf } from '../containers/counted-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerTable } from '../rows/tables.ts';
-import type { ContainerName } from '../work-index.ts';
 import type { AccountService, AccountUsage, PolicyUsage } from './account-service.ts';
 
 /** Small enough that a page is counted before its cached shard maps expire. */

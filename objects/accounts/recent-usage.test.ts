@@ -9,7 +9,7 @@ import {
 } from '#common';
 import { type ObjectWorkers, sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService } from '../create-service.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 

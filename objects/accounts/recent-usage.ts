@@ -4,7 +4,8 @@
  * workers.
  */
 import type { ThreadCalls } from '#common';
-import type { CountedContainer, PartCounter } from '../containers/container-holdings.ts';
+import type { PartCounter } from '../containers/container-holdings.ts';
+import type { CountedContainer } from '../containers/counted-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type { AccountUsage, PolicyUsage } from './account-service.ts';
 import type { Changes } from './changed-containers.ts';

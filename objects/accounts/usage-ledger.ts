@@ -4,14 +4,9 @@
  * recounted in the background.
  */
 import { inParallel, messageOf, unlessLate } from '#common';
-import {
-  type CountedContainer,
-  countedOf,
-  countHoldings,
-  noHoldings,
-  type PartCounter,
-} from '../containers/container-holdings.ts';
+import { countHoldings, noHoldings, type PartCounter } from '../containers/container-holdings.ts';
 import type { Holdings } from '../containers/container-service.ts';
+import { type CountedContainer, countedOf } from '../containers/counted-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type { AccountUsage } from './account-service.ts';
 import type { ContainerEvent } from './changed-containers.ts';

@@ -1,24 +1,15 @@
 /** How the blobs of an object are stored: their erasure code, or their class of disks. */
-import type { BlobRef, Blobs, Code } from '#quorum';
+import type { BlobRef, Blobs } from '#quorum';
 import type { DiskClass } from '#ring';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import type { Fields } from '../fields.ts';
 import { storageClassField } from '../rows/storage-class.ts';
 import { hasCode } from './coding-policies.ts';
-
-export interface BlobLayout {
-  /** Small bodies are replicated instead. */
-  readonly code?: Code | undefined;
-  /** Without it, the size decides. */
-  readonly disks?: DiskClass | undefined;
-}
+import { type BlobLayout, disksForLength } from './layout-disks.ts';
 
 /** Among a container's system fields. */
 export const disksField = 'disks';
-
-/** A hard disk needs about as long for a seek as for reading this much. */
-const largeBytesMin = 1024 * 1024;
 
 const disksOfStorageClass: ReadonlyMap<string, DiskClass> = new Map([
   ['EXPRESS_ONEZONE', 'ssd'],
@@ -48,9 +39,6 @@ export const layoutFor = (
   code: coding.codeFor(container.policy, system),
   disks: chosenDisks(container, system),
 });
-
-export const disksForLength = (disks: DiskClass | undefined, length: number): DiskClass =>
-  disks ?? (length >= largeBytesMin ? 'hdd' : 'ssd');
 
 /** True of fragments, and while the cloud uses no classes. */
 export function isOnDisks(

@@ -39,8 +39,8 @@ import type { QuotaClaim } from '../quotas/quota-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
 import { held } from '../rows/object-value.ts';
 import type { ObjectSettings } from '../settings.ts';
-import { type BlobLayout, disksForLength } from './blob-layout.ts';
 import { codeForLength } from './coding-policies.ts';
+import { type BlobLayout, disksForLength } from './layout-disks.ts';
 import type { SpareBodyMemory } from './spare-body-memory.ts';
 
 export interface StoredBody {

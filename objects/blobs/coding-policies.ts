@@ -4,14 +4,7 @@ import { type BlobRef, type Code, codeOfId } from '#quorum';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import { storageClassField } from '../rows/storage-class.ts';
-import type { ObjectSettings } from '../settings.ts';
-
-export interface CodingPolicy {
-  readonly name: string;
-  readonly code: Code;
-  /** One device may hold several fragments of a blob, and its loss loses them all. */
-  readonly mayShareDevices: boolean;
-}
+import type { CodingPolicy, ObjectSettings } from '../settings.ts';
 
 /** Smaller bodies are replicated, because fragments would cost more than they save. */
 const fragmentBytesMin = 16_384;

@@ -20,7 +20,7 @@ import {
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import type { Blobs, RowRef, StoredRow, Tables } from '#quorum';
-import { supersedeCompletions } from '../check-handoffs.ts';
+import type { ContainerName } from '../containers/container-name.ts';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { storedLengthOf } from '../rows/blob-entries.ts';
 import { listAll } from '../rows/list-all.ts';
@@ -34,8 +34,8 @@ import {
 } from '../rows/object-row.ts';
 import { claimLifeUs, objectTable, partTable, uploadOf, versionTable } from '../rows/tables.ts';
 import type { ObjectSettings } from '../settings.ts';
-import { partBlobs } from '../uploads/upload-rows.ts';
-import type { ContainerName } from '../work-index.ts';
+import { supersedeCompletions } from '../supersede-completions.ts';
+import { partBlobs } from '../uploads/part-blobs.ts';
 import { type BlobHolds, localHolds } from './blob-holds.ts';
 import { BlobShares, claimOf, sharesInFlightMax } from './blob-shares.ts';
 import { DelayQueue } from './delay-queue.ts';

@@ -15,7 +15,7 @@ import {
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { patterned, readAll } from '../object-service.contract.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { locateRow, unshardedMap } from '../shards/shard-map.ts';

@@ -6,7 +6,7 @@ import { ContainerFences } from '../epochs/container-fences.ts';
 import { blobsOf } from '../rows/object-row.ts';
 import { mapLifeMs, ShardMaps } from '../shards/shard-maps.ts';
 import { ShardedTables } from '../shards/sharded-tables.ts';
-import { partBlobs } from '../uploads/upload-rows.ts';
+import { partBlobs } from '../uploads/part-blobs.ts';
 import { BlobShares } from './blob-shares.ts';
 
 const ofObject: RowReferences = (row, found) => {

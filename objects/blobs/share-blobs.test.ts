@@ -4,7 +4,7 @@ import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock }
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { patterned, readAll } from '../object-service.contract.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
 

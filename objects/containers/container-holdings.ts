@@ -6,27 +6,12 @@ import { LRUCache } from 'lru-cache';
 import { inParallel } from '#common';
 import type { PartitionTotals } from '#quorum';
 import type { ObjectContext } from '../context.ts';
-import { regionsOf } from '../regions/bucket-regions.ts';
 import { listAll } from '../rows/list-all.ts';
 import { decodeObjectRow } from '../rows/object-row.ts';
-import {
-  conflictPrefix,
-  conflictRows,
-  objectTable,
-  partTable,
-  uploadTable,
-  versionTable,
-} from '../rows/tables.ts';
+import { conflictRows, objectTable, partTable, uploadTable, versionTable } from '../rows/tables.ts';
 import { decodeUpload, type UploadRow } from '../uploads/upload-rows.ts';
-import { versioningOf } from '../versions/versioning.ts';
 import type { Container, Holdings } from './container-service.ts';
-
-/** What a count needs to know of a container. It is small enough to send with a request. */
-export interface CountedContainer extends Pick<Container, 'id' | 'policy'> {
-  readonly isVersioned: boolean;
-  /** Empty unless the container has copies in other regions. */
-  readonly conflictPrefix: string;
-}
+import { type CountedContainer, countedOf } from './counted-container.ts';
 
 /** May answer from an earlier scan of the container's unfinished uploads. */
 export interface PartCounter {
@@ -38,15 +23,6 @@ export interface PartCounter {
 }
 
 export const noHoldings: Holdings = { objects: 0, versions: 0, uploads: 0, parts: 0, bytes: 0 };
-
-export function countedOf(container: Container): CountedContainer {
-  return {
-    id: container.id,
-    policy: container.policy,
-    isVersioned: versioningOf(container) !== 'off',
-    conflictPrefix: regionsOf(container) === undefined ? '' : conflictPrefix(container),
-  };
-}
 
 export async function countHoldings(
   context: ObjectContext,

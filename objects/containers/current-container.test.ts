@@ -12,7 +12,7 @@ import {
 } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
 import { updateNamed } from '../testing/update-named.ts';

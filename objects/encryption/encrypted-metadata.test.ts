@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
 import { createObjectService } from '../create-service.ts';
 import type { Fields } from '../fields.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
 import { decryptMetadata, encryptedMetadataField, encryptMetadata } from './encrypted-metadata.ts';

@@ -5,7 +5,7 @@ import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } 
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { chunked, md5Of, patterned, readAll } from '../object-service.contract.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 

@@ -4,7 +4,7 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import { gcmNonceBytes, type Random } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
-import type { ObjectInfo } from '../object-service.ts';
+import type { ObjectInfo, WriteKey } from '../object-service.ts';
 import { type BodyKey, cipherBuffer, cipherStream } from './body-cipher.ts';
 import { decryptMetadata, encryptedMetadataField, encryptMetadata } from './encrypted-metadata.ts';
 import { defaultKeyName, type KeyStore } from './key-store.ts';
@@ -32,12 +32,6 @@ export type EncryptionRequest =
       readonly metadata?: boolean;
     }
   | { readonly kind: 'SSE-C'; readonly customerKey: Buffer };
-
-/** The key for a write, and the fields to store with the object. */
-export interface WriteKey extends BodyKey {
-  readonly fields: Fields;
-  readonly encryptsMetadata?: boolean;
-}
 
 /** The system fields with the object's key under a newer version, if they need that. */
 export type Rewrap = (system: Fields) => Fields | undefined;

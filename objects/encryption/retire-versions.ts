@@ -13,7 +13,7 @@ import { inParallel, isFailure } from '#common';
 import type { StoredRow } from '#quorum';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { decodeContainer, isDeleting } from '../rows/container-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import { containerTable, objectTable, uploadTable, versionTable } from '../rows/tables.ts';

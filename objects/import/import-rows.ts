@@ -3,7 +3,9 @@ import { type Static, Type } from 'typebox';
 import type { RowRef } from '#quorum';
 import type { Container } from '../containers/container-service.ts';
 import { checked, typedRow } from '../rows/typed-row.ts';
-import { importField } from './import-service.ts';
+
+/** System fields of a container: its last import, and that import's ID while it is active. */
+export const importField = 'import';
 
 export const importTable = 'object-import';
 

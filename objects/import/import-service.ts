@@ -1,5 +1,6 @@
 /** The types of container imports: foreign sources, options and status. */
 import { Failure, type FailureOptions, isFailure } from '#common';
+import type { ContainerName } from '../containers/container-name.ts';
 import type {
   Container,
   PrefixEntry,
@@ -9,11 +10,9 @@ import type {
 import type { EncryptionRequest } from '../encryption/object-encryption.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
-import type { ContainerName } from '../work-index.ts';
 import type { ImportConfig, ImportProgress } from './import-rows.ts';
+import { importField } from './import-rows.ts';
 
-/** System fields of a container: its last import, and that import's ID while it is active. */
-export const importField = 'import';
 export const importingField = 'importing';
 export const importWorkKind = 'import';
 

@@ -7,9 +7,9 @@ import type {
   ObjectInfo,
   ObjectOperations,
   ObjectRef,
-  ObjectService,
   WriteConditions,
 } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import type { UploadService } from '../uploads/upload-service.ts';
 import { ActiveImport, type ImportParts } from './active-import.ts';
 import { isImporting } from './import-service.ts';

@@ -13,25 +13,11 @@
 import { Failure } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { readContainer } from '../containers/read-container-row.ts';
-import type { ObjectInfo, ObjectService } from '../object-service.ts';
+import type { ObjectInfo } from '../object-service.ts';
+import type { AtDestination, Destination, ObjectService } from '../object-store.ts';
 import { isImported } from '../versions/history.ts';
 import { hasImport, isImporting } from './import-service.ts';
 import { listedDigest, originOf } from './origin.ts';
-
-export interface Destination {
-  /** The bucket's name there, which is the same at every address of a store. */
-  readonly bucket: string;
-  /** Undefined if the destination refuses to tell. */
-  hasVersion(): Promise<boolean | undefined>;
-}
-
-/**
- * - `present`: the destination has the version.
- * - `absent`: it is to be sent.
- * - `withdrawn`: the source no longer has it, and the destination may be the source.
- * - `unknown`: the destination may be the source, and does not say what it has.
- */
-export type AtDestination = 'present' | 'absent' | 'withdrawn' | 'unknown';
 
 /**
  * A client's change removes the mark of origin, but not a version's order. The `null` version has

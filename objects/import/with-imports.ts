@@ -1,6 +1,7 @@
 /** Routes requests to containers that are being imported, and loads this folder lazily. */
 import type { Container } from '../containers/container-service.ts';
-import type { ObjectRef, ObjectService, ShareBlobs } from '../object-service.ts';
+import type { ObjectRef, ShareBlobs } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { isImporting } from './import-service.ts';
 import type { ImportingService } from './importing-service.ts';
 

@@ -6,7 +6,8 @@
  */
 import type { Clock } from '#common';
 import type { PartitionTotals } from '#quorum';
-import type { CountedContainer, PartCounter } from '../containers/container-holdings.ts';
+import type { PartCounter } from '../containers/container-holdings.ts';
+import type { CountedContainer } from '../containers/counted-container.ts';
 import type { Amount } from './quota-service.ts';
 
 /** What has ended under the quota, by API node. */

@@ -15,7 +15,8 @@
  *    background, and for a claim only if its answer depends on what has changed since.
  */
 import { backoffMs, type Clock, type Logger, type Random, unlessLate } from '#common';
-import type { CountedContainer, PartCounter } from '../containers/container-holdings.ts';
+import type { PartCounter } from '../containers/container-holdings.ts';
+import type { CountedContainer } from '../containers/counted-container.ts';
 import { type EndedClaims, KeptParts } from './kept-parts.ts';
 import type { Amount, AskPeers, QuotaTally } from './quota-service.ts';
 

@@ -8,10 +8,12 @@ import {
   unlimitedMemory,
   VirtualClock,
 } from '#common';
-import { countedOf, countHoldings } from '../containers/container-holdings.ts';
+import { countHoldings } from '../containers/container-holdings.ts';
+import { countedOf } from '../containers/counted-container.ts';
 import { type ObjectWorkers, sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService } from '../create-service.ts';
-import type { ObjectService, PutObject } from '../object-service.ts';
+import type { PutObject } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { conflictPrefix, conflictRows, partTable } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';

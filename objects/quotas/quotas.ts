@@ -2,13 +2,9 @@
 import { renderBytes, type ThreadCalls } from '#common';
 import type { AccountService, PolicyUsage } from '../accounts/account-service.ts';
 import type { RecentUsage } from '../accounts/recent-usage.ts';
-import {
-  type CountedContainer,
-  countedOf,
-  countHoldings,
-  type PartCounter,
-} from '../containers/container-holdings.ts';
+import { countHoldings, type PartCounter } from '../containers/container-holdings.ts';
 import type { Container } from '../containers/container-service.ts';
+import { type CountedContainer, countedOf } from '../containers/counted-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { accountLimits, containerLimit, noLimit } from './quota-limits.ts';

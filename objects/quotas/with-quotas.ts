@@ -5,7 +5,8 @@
 import { isFailure } from '#common';
 import type { ContainerService } from '../containers/container-service.ts';
 import { defaultPolicy } from '../containers/containers.ts';
-import type { ObjectOperations, ObjectService, PutObject } from '../object-service.ts';
+import type { ObjectOperations, PutObject } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
 import { objectOfSize, unlimitedClaim, withClaim } from './quota-service.ts';
 

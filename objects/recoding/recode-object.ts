@@ -1,9 +1,10 @@
 /** Rewrites one version with the erasure code and on the disks that a new object would get. */
 import { Failure } from '#common';
 import { type BlobRef, type Code, codeOfId } from '#quorum';
-import { type BlobLayout, chosenDisks, disksForLength, isOnDisks } from '../blobs/blob-layout.ts';
+import { chosenDisks, isOnDisks } from '../blobs/blob-layout.ts';
 import { BlobShares, claimOf } from '../blobs/blob-shares.ts';
 import { hasCode } from '../blobs/coding-policies.ts';
+import { type BlobLayout, disksForLength } from '../blobs/layout-disks.ts';
 import type { Container } from '../containers/container-service.ts';
 import { isInternal } from '../containers/internal-container.ts';
 import type { ObjectContext } from '../context.ts';

@@ -5,7 +5,6 @@
 import { type Clock, type Logger, messageOf, type RoundProgress, sumOf } from '#common';
 import type { RowRef, RowValue, StoredRow, Tables } from '#quorum';
 import type { Container } from '../containers/container-service.ts';
-import type { ObjectContext } from '../context.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import type { BucketTask, Skipped, TaskQueue } from '../walker/bucket-walker.ts';
@@ -56,7 +55,7 @@ export class RecodeQueue implements TaskQueue<RecodeTask> {
   private readonly tables: Tables;
   private readonly log: Logger;
 
-  constructor({ tables, clock, log }: Pick<ObjectContext, 'tables' | 'clock' | 'log'>) {
+  constructor({ tables, clock, log }: { tables: Tables; clock: Clock; log: Logger }) {
     this.clock = clock;
     this.tables = tables;
     this.log = log;

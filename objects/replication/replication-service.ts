@@ -2,9 +2,10 @@
  * The interface to the change feed's follower, which `replicator/feed/` implements. Its consumers
  * are container sync, S3 replication and asynchronous buckets.
  */
+
+import type { ContainerName } from '../containers/container-name.ts';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import type { ContainerName } from '../work-index.ts';
 
 export interface ScanPage {
   readonly names: readonly string[];

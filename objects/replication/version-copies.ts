@@ -2,7 +2,7 @@
 
 import { layoutFor } from '../blobs/blob-layout.ts';
 import { borrowedField } from '../blobs/blob-shares.ts';
-import { checkHandoffsIfNeeded, supersedeCompletions } from '../check-handoffs.ts';
+import { checkHandoffsIfNeeded } from '../check-handoffs.ts';
 import type { Container } from '../containers/container-service.ts';
 import { withCurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
@@ -13,6 +13,7 @@ import { stampRevision } from '../regions/stamps/local-writes.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { isOrder } from '../rows/version-block.ts';
+import { supersedeCompletions } from '../supersede-completions.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
 import { insertVersion, reviseVersion } from '../versions/insert-version.ts';

@@ -3,9 +3,10 @@
  * each write requires the version that its plan saw to be current.
  */
 import { inParallel, isFailure, isInFuture, messageOf } from '#common';
-import type { Container } from '../containers/container-service.ts';
+import type { Container, ContainerService } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import type { DeleteOutcome, ObjectRef, ObjectService, PutOutcome } from '../object-service.ts';
+import type { DeleteOutcome, ObjectOperations, ObjectRef, PutOutcome } from '../object-service.ts';
+import type { QuotaService } from '../quotas/quota-service.ts';
 import { objectOfSize, withClaim } from '../quotas/quota-service.ts';
 import type { Turn } from '../walker/bucket-walker.ts';
 import { planRestore, type RestoreChange } from './plan-restore.ts';
@@ -13,7 +14,11 @@ import { reinstateVersion } from './reinstate-version.ts';
 import { checkRestorable, countsOf, noCounts, type RestoreTask } from './restore-tasks.ts';
 
 export interface RestoreParts {
-  readonly objects: ObjectService;
+  readonly objects: {
+    readonly objects: ObjectOperations;
+    readonly containers: ContainerService;
+    readonly quotas: QuotaService;
+  };
   /** These run a write, and tell others about it. */
   creating(ref: ObjectRef, write: () => Promise<PutOutcome>): Promise<unknown>;
   deleting(ref: ObjectRef, remove: () => Promise<DeleteOutcome>): Promise<unknown>;

@@ -5,7 +5,8 @@ import { defaultsOf, memoryThreads, silentLogger, unlimitedMemory } from '#commo
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
-import type { ObjectRef, ObjectService } from '../object-service.ts';
+import type { ObjectRef } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { objectSettings } from '../settings.ts';
 
 const { signal } = new AbortController();

@@ -3,7 +3,7 @@ import type { StoredRow } from '#quorum';
 import { noVersion } from '#wire';
 import { blobsOf } from '../rows/object-row.ts';
 import { heldTable, objectTable, partTable, uploadTable, versionTable } from '../rows/tables.ts';
-import { partBlobs } from '../uploads/upload-rows.ts';
+import { partBlobs } from '../uploads/part-blobs.ts';
 
 export interface PlacedRow {
   readonly table: string;

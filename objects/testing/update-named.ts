@@ -1,5 +1,5 @@
 import type { Container, ContainerChange } from '../containers/container-service.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 
 /** Changes whichever container has this name. */
 export async function updateNamed(

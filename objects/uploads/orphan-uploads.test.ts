@@ -6,7 +6,7 @@ import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock }
 import { withCode } from '#common/testing/failures';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import { containerRef, uploadRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';

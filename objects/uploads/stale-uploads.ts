@@ -2,7 +2,7 @@
 import { isFailure } from '#common';
 import { containerNames } from '../accounts/count-account.ts';
 import type { Container } from '../containers/container-service.ts';
-import type { ObjectService } from '../object-service.ts';
+import type { ObjectService } from '../object-store.ts';
 import type { WalkerParts } from '../walker/bucket-walker.ts';
 import { type RecurringWalker, walkBuckets } from '../walker/walk-buckets.ts';
 import type { Upload } from './upload-service.ts';

@@ -1,5 +1,4 @@
 /** The rows of multipart uploads and their parts (docs/formats/object-row.md). */
-import type { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#quorum';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
@@ -9,12 +8,10 @@ import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { type BodyBlob, soleInOf } from '../rows/object-row.ts';
 import { heldSince } from '../rows/object-value.ts';
 import { partTable, uploadRef } from '../rows/tables.ts';
+import { compressedPartVersion, partBlobs } from './part-blobs.ts';
 import type { Upload, UploadedPart, UploadRef } from './upload-service.ts';
 
 export const partNumberMax = 10_000;
-
-/** An earlier release must not take the frames of a part for its bytes. */
-const compressedPartVersion = 2;
 
 export type UploadState = 'open' | 'completing';
 
@@ -95,16 +92,6 @@ export function decodePart(row: StoredRow): PartRow {
     blobs: partBlobs(row.meta),
     ...values.fields('encryption'),
   };
-}
-
-export function partBlobs(meta: Buffer): readonly BodyBlob[] {
-  const values = new JsonRow('p', meta, compressedPartVersion);
-  const soleIn = values.has('soleIn') ? values.number('soleIn') : undefined;
-  const stored = new Map(values.has('stored') ? values.pairs('stored') : []);
-  return values.pairs('blobs').map(([id, length]) => {
-    const storedLength = stored.get(id);
-    return { id, length, soleIn, ...(storedLength !== undefined && { storedLength }) };
-  });
 }
 
 export function encodePart({ part, blobs, iv }: PartRow): RowValue {

@@ -18,8 +18,9 @@ import { dormantExpiryField, stampField } from '../regions/stamps/stamp.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
-import { changeVersions, finishChanges, type VersionChange } from './change-versions.ts';
+import { changeVersions, finishChanges } from './change-versions.ts';
 import { NameVersions } from './name-versions.ts';
+import type { VersionChange } from './version-change.ts';
 import type { Entry, VersionRow } from './version-rows.ts';
 
 const held = { system: { 'legal-hold': 'ON' } };

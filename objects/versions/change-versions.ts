@@ -16,7 +16,7 @@
 import { assert, isFailure, messageOf } from '#common';
 import type { RowValue, UpdateOutcome } from '#quorum';
 import { sameVersion } from '#wire';
-import { type CurrentContainer, containerChanged } from '../containers/current-container.ts';
+import { containerChanged } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { discardBlobs } from '../discard-replaced.ts';
 import { isRefusal } from '../failures.ts';
@@ -25,12 +25,13 @@ import { regionsOf } from '../regions/bucket-regions.ts';
 import { withDormantExpiry } from '../regions/stamps/dormant-expiry.ts';
 import { stampChange } from '../regions/stamps/local-writes.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
-import { checkLock, type LockOverride } from './check-locks.ts';
+import { checkLock } from './check-locks.ts';
 import { pastAfter } from './history.ts';
 import { deleteLeftovers, migrate } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
 import { isUnsettled, settleHead } from './settle-head.ts';
 import type { SharedScans } from './shared-scans.ts';
+import type { VersionChange } from './version-change.ts';
 import {
   applyPendingChange,
   asReplacement,
@@ -48,25 +49,6 @@ import {
   tooManyChanges,
   writePending,
 } from './version-table.ts';
-
-export interface VersionChange {
-  /** The next top entry; undefined when no version is left. */
-  readonly top: Entry | undefined;
-  readonly deleted?: readonly Entry[];
-  /** A noncurrent version that gets new fields. */
-  readonly revised?: { readonly before: Entry; readonly after: Entry };
-  /** A new noncurrent version, instead of `revised`. Readers see it after step 4. */
-  readonly inserted?: Entry;
-  /** In an asynchronous bucket: the change has its stamps, and its deletions are recorded. */
-  readonly isStamped?: true;
-  /** Lets full devices accept the change, because it is part of a deletion. */
-  readonly frees?: boolean;
-  readonly override?: LockOverride | undefined;
-  /** Writes what must precede the commit and must not exist if Object Lock refuses the change. */
-  readonly prepare?: (() => Promise<void>) | undefined;
-  /** For a new version: the container whose versioning applies, and a last check that throws. */
-  readonly under?: CurrentContainer & { readonly allow?: () => void };
-}
 
 /** The result for the caller, and the change to commit, if any. */
 export interface Decision<T> {

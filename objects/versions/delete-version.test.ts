@@ -11,7 +11,7 @@ import {
 } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
-import { importField } from '../import/import-service.ts';
+import { importField } from '../import/import-rows.ts';
 import type { DeleteOptions, ObjectFields } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';

@@ -2,10 +2,11 @@
 import { checkDeletion } from '../conditions.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
-import { changeVersions, type Decision, type VersionChange } from './change-versions.ts';
+import { changeVersions, type Decision } from './change-versions.ts';
 import { overrideOf } from './check-locks.ts';
 import { checkDeletionRule } from './deletion-rule.ts';
 import type { NameVersions } from './name-versions.ts';
+import type { VersionChange } from './version-change.ts';
 import { isLocked } from './version-lock.ts';
 import { type Entry, entryWithoutBody, type VersionRow } from './version-rows.ts';
 

@@ -5,9 +5,10 @@ import { objectFailure } from '../failures.ts';
 import { missing } from '../live-rows.ts';
 import type { ObjectRef } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
-import { changeVersions, type VersionChange } from './change-versions.ts';
+import { changeVersions } from './change-versions.ts';
 import { NameVersions } from './name-versions.ts';
 import { isUnsettled, settleHead } from './settle-head.ts';
+import type { VersionChange } from './version-change.ts';
 import type { VersionRow } from './version-rows.ts';
 import { tooManyChanges } from './version-table.ts';
 

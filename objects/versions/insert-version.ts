@@ -1,6 +1,7 @@
 /** Inserts a version at an order that was decided elsewhere, such as in another region. */
-import type { VersionChange } from './change-versions.ts';
+
 import type { NameVersions } from './name-versions.ts';
+import type { VersionChange } from './version-change.ts';
 import type { Entry, VersionRow } from './version-rows.ts';
 import { byRuleField } from './versioning.ts';
 

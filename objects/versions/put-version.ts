@@ -12,11 +12,12 @@ import type {
 } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { publicVersionId, type RowVersion } from '../rows/version-block.ts';
-import { changeVersions, type VersionChange } from './change-versions.ts';
+import { changeVersions } from './change-versions.ts';
 import { checkDeletionRule } from './deletion-rule.ts';
 import { versioningOfName } from './exclusions.ts';
 import { type VersionedRef, versionMissing } from './find-version.ts';
 import type { NameVersions } from './name-versions.ts';
+import type { VersionChange } from './version-change.ts';
 import { type Entry, entryWithoutBody, nullOrderOf } from './version-rows.ts';
 import { byRuleField } from './versioning.ts';
 

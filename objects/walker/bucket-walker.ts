@@ -20,8 +20,8 @@ import {
   unlessLate,
   type WakeableJob,
 } from '#common';
+import type { ContainerName } from '../containers/container-name.ts';
 import type { Container, ContainerService } from '../containers/container-service.ts';
-import type { ContainerName } from '../work-index.ts';
 
 export interface BucketTask {
   /** Unique in its queue. */

@@ -5,7 +5,7 @@
 import { type Clock, Failure, renderBytes, unlessLate } from '#common';
 import type { DiskClass } from '#ring';
 import type { DeviceService } from '#wire';
-import { type BlobLayout, disksForLength } from '../blobs/blob-layout.ts';
+import { type BlobLayout, disksForLength } from '../blobs/layout-disks.ts';
 
 /** Those that take the data of a class: all of them, unless the ring uses it. */
 export type Devices = (disks: DiskClass) => readonly Pick<DeviceService, 'status'>[];

@@ -5,9 +5,9 @@
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { sumOf } from '#common';
+import type { ContainerName } from '../containers/container-name.ts';
 import type { Container } from '../containers/container-service.ts';
-import type { ObjectService } from '../object-service.ts';
-import type { ContainerName } from '../work-index.ts';
+import type { ObjectService } from '../object-store.ts';
 import {
   type BucketJob,
   type BucketTask,

@@ -3,8 +3,8 @@ import { type Acl, aclField, type Container, decodeAcl, versioningOf } from '#ob
 import { areAclsEnabled, rightsOf } from '../s3/access/bucket-rights.ts';
 import { ownerId } from '../s3/access/owner-id.ts';
 import { type Action, includes, isActionSet } from './action-table.ts';
-import type { Caller } from './caller.ts';
-import type { Principal, Reason, Resource, Rule } from './decision.ts';
+import type { Caller, Principal } from './caller.ts';
+import type { Reason, Resource, Rule } from './decision.ts';
 import {
   entriesOf,
   entryMatchesCaller,

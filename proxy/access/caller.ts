@@ -1,12 +1,54 @@
 /** The caller and the accounts it owns. As in Swift, a project's operators own its accounts. */
 
+import type { IncomingHttpHeaders } from 'node:http';
 import { defaultsOf } from '#common';
 import type { Container } from '#objects';
 import { accountOf, type Identity } from '../authenticator.ts';
-import type { Exchange } from '../exchange.ts';
+import type { MatchBudget } from '../s3/access/glob.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/settings.ts';
 import { type Action, type ActionSet, includes } from './action-table.ts';
-import type { Reason } from './decision.ts';
+import type { Conditions, Decision, Reason, Resource } from './decision.ts';
+
+/** Who makes a request, with the origins of its credentials, and how it makes the request. */
+export interface Principal {
+  readonly caller: Caller;
+  /** The Allow of a bucket policy and S3's ACLs have no effect in Swift. */
+  readonly api: 's3' | 'swift' | 'volume';
+  /** The OpenID provider that vouches for a caller without an identity. */
+  readonly issuer?: string;
+  readonly trace?: AccessTrace | undefined;
+  conditions(resource: Resource): Conditions;
+  /** Shared by a request's decisions on buckets, so that a bulk request has only one. */
+  budget?(): MatchBudget | undefined;
+}
+
+export interface Refusal {
+  readonly caller: Caller;
+  readonly action: Action;
+  readonly resource: Resource;
+  readonly decision: Decision;
+}
+
+/** What the decisions on a request leave for administrators. It never reaches the response. */
+export interface AccessTrace {
+  /** What the request addresses. */
+  bucket?: string | undefined;
+  object?: string | undefined;
+  /** The further objects on which it was allowed to act. */
+  others?: [action: string, bucket: string, object: string][];
+  /** The account of `bucket`, if the request names it, and in the end its owner. */
+  account?: string | undefined;
+  /** It was allowed to do something there. */
+  isAllowed?: true;
+  /** Called when `isAllowed` is first set. */
+  onAllowed?: (() => void) | undefined;
+  /** A signature admitted it, in place of an identity. */
+  isGranted?: true;
+  /** The last one. */
+  refusal?: Refusal;
+  /** Why credentials were rejected, where the response must not say. */
+  cause?: string;
+}
 
 /** Whoever set a signing key. If that is unknown, any user of the project may have. */
 export type Signer = Identity | 'any user';
@@ -26,8 +68,19 @@ export interface Grant {
   readonly isExport?: boolean;
 }
 
+/** The part of an `Exchange` on which decisions depend. */
+export interface Sent {
+  /** Lower-case names; values as bytes (latin1). */
+  readonly headers: IncomingHttpHeaders;
+  /** The client: the other end of the connection, or the one that a trusted proxy names. */
+  readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
+  readonly secure: boolean;
+  /** The account and container, set once the path is parsed. */
+  addressed?: { readonly account: string; readonly container?: string; readonly object?: string };
+}
+
 export interface Origin {
-  readonly exchange: Pick<Exchange, 'headers' | 'peer' | 'secure' | 'addressed' | 'trace'>;
+  readonly exchange: Sent & { trace?: AccessTrace };
   readonly query: ReadonlyMap<string, string>;
   readonly nowMs: number;
 }

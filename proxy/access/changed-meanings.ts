@@ -3,7 +3,7 @@ import { type Container, signingKeyNames, versioningOf } from '#objects';
 import { withProjectId } from '../s3/access/account-number.ts';
 import { areAclsEnabled, rightsOf } from '../s3/access/bucket-rights.ts';
 import { ownerId } from '../s3/access/owner-id.ts';
-import type { Statement } from '../s3/access/policy-document.ts';
+import type { Statement } from '../s3/access/policy-types.ts';
 import { signerOf } from '../swift/access/signing-keys.ts';
 import { decodedEntry, entriesOf, readAclField, writeAclField } from './entries.ts';
 import { isAboutUsersOf, trustStatementsOf } from './policy-views.ts';

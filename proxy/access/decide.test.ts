@@ -7,9 +7,10 @@ import { MatchBudget } from '../s3/access/glob.ts';
 import { Permit } from '../s3/dispatch/permit.ts';
 import { requestOf } from '../s3/testing/request-of.ts';
 import type { Action } from './action-table.ts';
+import type { Principal } from './caller.ts';
 import { type Caller, type Grant, rulesOf } from './caller.ts';
 import { decide } from './decide.ts';
-import type { Principal, Resource } from './decision.ts';
+import type { Resource } from './decision.ts';
 
 const account = 'AUTH_blue';
 const [owner, stranger] = [memberOf('blue'), memberOf('red')];

@@ -15,6 +15,7 @@ import { accountOf, type Identity } from '../authenticator.ts';
 import { rightsOf } from '../s3/access/bucket-rights.ts';
 import { findAclGrant, whyNoAclGrant } from './acl-grants.ts';
 import { type Action, includes } from './action-table.ts';
+import type { Principal } from './caller.ts';
 import {
   type Caller,
   findRole,
@@ -24,7 +25,7 @@ import {
   isOwner,
   isReseller,
 } from './caller.ts';
-import type { Decision, Principal, Reason, Resource, Rule } from './decision.ts';
+import type { Decision, Reason, Resource, Rule } from './decision.ts';
 import { type Findings, noFindings, PolicySearch } from './policy-search.ts';
 import { breaksAccessRules } from './token-rules.ts';
 

@@ -1,27 +1,18 @@
-/** The arguments and the result of `decide`. */
-import type { Container } from '#objects';
+/** The resource that `decide` is asked about, and its result. */
+import type { Container, ObjectInfo } from '#objects';
 import type { Identity } from '../authenticator.ts';
-import type { MatchBudget } from '../s3/access/glob.ts';
-import type { Statement } from '../s3/access/policy-document.ts';
-import type { AddressedObject } from '../s3/access/request-context.ts';
+import type { Statement } from '../s3/access/policy-types.ts';
 import type { Action, ActionSet } from './action-table.ts';
-import type { Caller } from './caller.ts';
+
+export interface AddressedObject {
+  readonly key: string;
+  /** Stands for all objects whose keys start with `key`. */
+  readonly isPrefix?: boolean;
+  readonly info?: ObjectInfo | undefined;
+}
 
 /** The values of condition keys, by their names in lower case. */
 export type Conditions = (key: string) => readonly string[] | undefined;
-
-/** Who makes a request, with the origins of its credentials, and how it makes the request. */
-export interface Principal {
-  readonly caller: Caller;
-  /** The Allow of a bucket policy and S3's ACLs have no effect in Swift. */
-  readonly api: 's3' | 'swift' | 'volume';
-  /** The OpenID provider that vouches for a caller without an identity. */
-  readonly issuer?: string;
-  readonly trace?: AccessTrace | undefined;
-  conditions(resource: Resource): Conditions;
-  /** Shared by a request's decisions on buckets, so that a bulk request has only one. */
-  budget?(): MatchBudget | undefined;
-}
 
 export interface Resource {
   /** The account that owns it. */
@@ -85,34 +76,6 @@ export type Rule =
   | 'owner-keeps-policy'
   | 'own-credentials'
   | 'part-of-upload';
-
-export interface Refusal {
-  readonly caller: Caller;
-  readonly action: Action;
-  readonly resource: Resource;
-  readonly decision: Decision;
-}
-
-/** What the decisions on a request leave for administrators. It never reaches the response. */
-export interface AccessTrace {
-  /** What the request addresses. */
-  bucket?: string | undefined;
-  object?: string | undefined;
-  /** The further objects on which it was allowed to act. */
-  others?: [action: string, bucket: string, object: string][];
-  /** The account of `bucket`, if the request names it, and in the end its owner. */
-  account?: string | undefined;
-  /** It was allowed to do something there. */
-  isAllowed?: true;
-  /** Called when `isAllowed` is first set. */
-  onAllowed?: (() => void) | undefined;
-  /** A signature admitted it, in place of an identity. */
-  isGranted?: true;
-  /** The last one. */
-  refusal?: Refusal;
-  /** Why credentials were rejected, where the response must not say. */
-  cause?: string;
-}
 
 export function arnOf({ bucket, object, arn = 'arn:aws:s3:::*' }: Resource): string {
   if (bucket === undefined) return arn;

@@ -1,7 +1,8 @@
 /** `decide` for the checks that refuse a request. They leave the reason in the request's trace. */
 import type { Action } from './action-table.ts';
+import type { AccessTrace, Principal } from './caller.ts';
 import { decide } from './decide.ts';
-import type { AccessTrace, Decision, Principal, Resource } from './decision.ts';
+import type { Decision, Resource } from './decision.ts';
 
 export function enforce(principal: Principal, action: Action, resource: Resource): Decision {
   const decision = decide(principal, action, resource);

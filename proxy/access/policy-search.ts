@@ -1,22 +1,17 @@
 /** Finds the statements that apply to a request, in all policies that bear on it. */
 import { type Identity, memberOf } from '../authenticator.ts';
 import { policyField, rightsOf } from '../s3/access/bucket-rights.ts';
-import {
-  evaluatePolicy,
-  namesPrincipal,
-  type PolicyRequest,
-  type Verdict,
-} from '../s3/access/evaluate-policy.ts';
+import { evaluatePolicy, namesPrincipal, type Verdict } from '../s3/access/evaluate-policy.ts';
 import { MatchBudget } from '../s3/access/glob.ts';
 import { ownerId } from '../s3/access/owner-id.ts';
-import type { Statement } from '../s3/access/policy-document.ts';
+import type { PolicyRequest } from '../s3/access/policy-request.ts';
+import type { Statement } from '../s3/access/policy-types.ts';
 import { contextOf, principalOf } from '../s3/access/request-context.ts';
 import { type Action, actionsOf, equivalentsOf } from './action-table.ts';
-import type { Signer } from './caller.ts';
+import type { Principal, Signer } from './caller.ts';
 import {
   arnOf,
   type Conditions,
-  type Principal,
   type Reason,
   type Resource,
   type StatementReason,

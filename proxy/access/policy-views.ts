@@ -2,7 +2,8 @@
 import { withProjectId } from '../s3/access/account-number.ts';
 import { issuerOf } from '../s3/access/condition-keys.ts';
 import { matchesGlob } from '../s3/access/glob.ts';
-import { parsePolicy, type Statement } from '../s3/access/policy-document.ts';
+import { parsePolicy } from '../s3/access/policy-document.ts';
+import type { Statement } from '../s3/access/policy-types.ts';
 import { S3Failure } from '../s3/reply/s3-failure.ts';
 
 const cachedLengthMax = 16 * 1024 * 1024;

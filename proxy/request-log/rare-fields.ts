@@ -1,7 +1,8 @@
 /** What the request log says of unusual requests: why one failed, and what else one touched. */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
-import { arnOf, type Refusal } from '../access/decision.ts';
+import type { Refusal } from '../access/caller.ts';
+import { arnOf } from '../access/decision.ts';
 import { describeCaller, describeDecision } from '../access/explain/describe.ts';
 import type { Ended, Exchange } from '../exchange.ts';
 import { withoutSignatures } from '../s3/request/without-signatures.ts';

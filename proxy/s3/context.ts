@@ -5,6 +5,7 @@ import type { Container, ContainerService, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
 import type { NameSources } from '../access/names/find-holders.ts';
 import type { OpenId, Owner, OwnerQuery } from '../authenticator.ts';
+import type { Exchange } from '../exchange.ts';
 import type { Directory } from './access/check-principals.ts';
 import type { Accounts } from './iam/accounts.ts';
 import type { KeyUses } from './iam/key-uses.ts';
@@ -15,7 +16,7 @@ import type { ForeignStores } from './replication/foreign-stores.ts';
 import type { S3Address } from './request/address.ts';
 import type { Caller, S3Reply, S3Request } from './request/request.ts';
 import type { S3Settings } from './settings.ts';
-import type { AuthenticateOptions } from './sigv4/authenticate.ts';
+import type { AuthenticateOptions } from './sigv4/authenticated.ts';
 
 export interface S3Services {
   /** It cannot look up a bucket: a handler gets its own from the dispatcher. */
@@ -64,6 +65,11 @@ export type Operation<Subject = Container> = (
   services: S3Services,
   subject: Subject,
 ) => Promise<S3Reply>;
+
+/** Only the requests of a task, which the process makes itself, have a delegation. */
+export interface S3Exchange extends Exchange {
+  readonly delegation?: Delegation;
+}
 
 /** A request whose caller is known, and whose operation authorizes itself (`tasks/`). */
 export interface Delegation {

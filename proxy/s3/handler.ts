@@ -20,7 +20,7 @@ import { localDomains } from '../sites/site-urls.ts';
 import { directoryOf } from './access/check-principals.ts';
 import type { AccessLog } from './access-log.ts';
 import { auditEntryOf, mayBeAudited } from './audit.ts';
-import type { Delegation, DispatchServices } from './context.ts';
+import type { Delegation, DispatchServices, S3Exchange } from './context.ts';
 import { countOperations } from './count-operations.ts';
 import { website } from './dispatch/object-routes.ts';
 import type { Accounts } from './iam/accounts.ts';
@@ -70,7 +70,8 @@ import {
 } from './request/site-visit.ts';
 import { controlRoutes } from './routes.ts';
 import type { S3Settings } from './settings.ts';
-import { type AuthenticateOptions, authenticate } from './sigv4/authenticate.ts';
+import { authenticate } from './sigv4/authenticate.ts';
+import type { AuthenticateOptions } from './sigv4/authenticated.ts';
 import { claimedKeyOf } from './sigv4/find-key.ts';
 import { SigningKeys } from './sigv4/signing-key.ts';
 import { refuseUnsupported } from './unsupported.ts';
@@ -270,7 +271,7 @@ interface Serving {
 }
 
 async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
-  const { method, url, prefix = '', rawHeaders, delegation } = exchange;
+  const { method, url, prefix = '', rawHeaders, delegation }: S3Exchange = exchange;
   if (delegation !== undefined) return await serveDelegated(exchange, serving, delegation);
   // Signatures cover the full path, but the bucket and key follow the prefix.
   const sent = readHead(method, `${prefix}${url}`, rawHeaders);

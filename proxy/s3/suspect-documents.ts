@@ -7,7 +7,8 @@ import { policyField } from './access/bucket-rights.ts';
 import { findChangedMeaning } from './access/changed-policies.ts';
 import { checkDeniedPrincipals, type Directory, directoryOf } from './access/check-principals.ts';
 import { findAuthorship } from './access/delegation.ts';
-import { type PolicyBounds, parsePolicy } from './access/policy-document.ts';
+import { parsePolicy } from './access/policy-document.ts';
+import type { PolicyBounds } from './access/policy-types.ts';
 import { documentOf } from './config/bucket-document.ts';
 import {
   type LifecycleRule,

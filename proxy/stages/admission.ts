@@ -8,7 +8,7 @@ import { type Arrival, nobody, type Payer } from '../admission/find-payer.ts';
 import { RequestTicket, stepBytesMax } from '../admission/request-ticket.ts';
 import type { Ticket } from '../admission/ticket.ts';
 import type { Exchange, Stage } from '../exchange.ts';
-import type { PipelineOptions } from '../pipeline.ts';
+import type { PipelineOptions } from '../pipeline-options.ts';
 
 const tooManyForms = 'Too many requests are waiting for their bodies. Send the request again';
 const tooManyRequests =

@@ -1,6 +1,6 @@
 /** Limits the number of header lines. The HTTP parser limits their size. */
 import type { Stage } from '../exchange.ts';
-import type { PipelineOptions } from '../pipeline.ts';
+import type { PipelineOptions } from '../pipeline-options.ts';
 
 export function createHeaderBounds(options: PipelineOptions): Stage {
   const { headerCountMax } = options.settings;

@@ -8,7 +8,7 @@ import {
   type Metrics,
 } from '#common';
 import type { Stage } from '../exchange.ts';
-import type { PipelineOptions } from '../pipeline.ts';
+import type { PipelineOptions } from '../pipeline-options.ts';
 
 const methods = new Set(['GET', 'HEAD', 'PUT', 'POST', 'DELETE', 'COPY', 'OPTIONS']);
 

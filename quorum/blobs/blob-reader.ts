@@ -8,16 +8,10 @@ import {
   localBlobReadBytesMax,
 } from '#wire';
 import type { Core } from '../core.ts';
-import {
-  type HedgedOutcome,
-  type HedgedRequest,
-  type ReplicaSet,
-  readOrder,
-  sendHedged,
-} from '../gather.ts';
+import { type HedgedOutcome, type HedgedRequest, readOrder, sendHedged } from '../gather.ts';
 import { searchedHandoffs } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure, thresholdsOf } from '../quorum.ts';
-import type { Replica } from '../replica.ts';
+import type { Replica, ReplicaSet } from '../replica.ts';
 import { blobMissing } from './blob-key.ts';
 import type { BlobPlaces } from './blob-places.ts';
 import type { BlobRepair } from './blob-repair.ts';

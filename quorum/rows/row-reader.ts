@@ -15,9 +15,9 @@
 import { giveBack, isFailure } from '#common';
 import { type Row, type RowKey, sameVersion } from '#wire';
 import type { Core } from '../core.ts';
-import { gather, type ReplicaSet, readOrder, sendHedged, shortestLimitMs } from '../gather.ts';
+import { gather, readOrder, sendHedged, shortestLimitMs } from '../gather.ts';
 import { Quorum, quorumFailure, type ReplicaAnswer, type ReplicaFailure } from '../quorum.ts';
-import type { Replica } from '../replica.ts';
+import type { Replica, ReplicaSet } from '../replica.ts';
 import { copyOf, newestOf, payloadBytes, withReserve } from './row-key.ts';
 import { checkNotRefilling, type RowRegister } from './row-register.ts';
 import type { RowRepair } from './row-repair.ts';

@@ -2,8 +2,41 @@
 
 import { Gauge, type Metrics } from '#common';
 import { deviceName } from '#common/device-name';
+import type { Irreparable } from './irreparable.ts';
+import type { MoveProgress } from './jobs/moves.ts';
+import type { RebuildProgress } from './jobs/rebuild.ts';
+import type { ReclaimProgress } from './jobs/reclaim.ts';
+import type { RepairProgress } from './jobs/repair.ts';
 import type { Layout } from './layout.ts';
-import type { ReplicatorStatus } from './replicator.ts';
+
+export interface ReplicatorStatus extends RepairProgress {
+  /** Devices that are missing data because they are full. */
+  readonly full: readonly number[];
+  readonly copiedRows: number;
+  readonly copiedBlobs: number;
+  readonly copiedBytes: number;
+  readonly handedBack: number;
+  readonly healed: number;
+  readonly scrubbedBytes: number;
+  /** Since when every device has completed a scrub. Undefined while one has not. */
+  readonly scrubbedUs: number | undefined;
+  readonly foundBad: number;
+  readonly failedReads: number;
+  /** What repair has no source for. Only verification knows whether a user needs it. */
+  readonly irreparable: readonly Irreparable[];
+  readonly reclaim: ReclaimProgress;
+  readonly freedBlobs: number;
+  readonly restoredBlobs: number;
+  readonly freedBytes: number;
+  readonly forgottenRows: number;
+  /** The moving partitions, and how many of them no longer need their old primary. */
+  readonly moves: MoveProgress;
+  /** Devices that keep moving partitions from being settled. */
+  readonly movesWaitFor: readonly number[];
+  /** Bytes copied to new primaries during ring changes. */
+  readonly movedBytes: number;
+  readonly fragments: RebuildProgress & { readonly rebuilt: number };
+}
 
 export function declareMetrics(
   metrics: Metrics,

@@ -26,13 +26,13 @@ import type { RenewRow } from './copy/row-copy.ts';
 import { StripeRepairer } from './copy/stripe-repairer.ts';
 import type { CursorStore } from './cursor.ts';
 import { holdsAnything, primariesOfHeld } from './holdings.ts';
-import { type Irreparable, IrreparableList, mergeIrreparable } from './irreparable.ts';
+import { IrreparableList, mergeIrreparable } from './irreparable.ts';
 import { fullDevicesOf, JobReports } from './job-reports.ts';
 import { Heal } from './jobs/heal.ts';
-import { type MoveProgress, Moves } from './jobs/moves.ts';
-import { Rebuild, type RebuildProgress } from './jobs/rebuild.ts';
-import { Reclaim, type ReclaimProgress } from './jobs/reclaim.ts';
-import { Repair, type RepairProgress } from './jobs/repair.ts';
+import { Moves } from './jobs/moves.ts';
+import { Rebuild } from './jobs/rebuild.ts';
+import { Reclaim } from './jobs/reclaim.ts';
+import { Repair } from './jobs/repair.ts';
 import { ScrubDevice } from './jobs/scrub.ts';
 import { Scrubs } from './jobs/scrubs.ts';
 import { Layout, type ReplicatorRing } from './layout.ts';
@@ -42,6 +42,7 @@ import type { RepairMachine, RepairService } from './machines/protocol.ts';
 import { Scheduler } from './machines/scheduler.ts';
 import { Throttle } from './machines/throttle.ts';
 import { type Measured, measure } from './measure.ts';
+import type { ReplicatorStatus } from './metrics.ts';
 import { declareMetrics } from './metrics.ts';
 import { RepairCounters } from './repair-counters.ts';
 
@@ -86,35 +87,6 @@ export interface ReplicatorParts {
   readonly removedDevices?: () => readonly number[];
   /** While true, another process is the coordinator. */
   readonly isPaused?: (() => boolean) | undefined;
-}
-
-export interface ReplicatorStatus extends RepairProgress {
-  /** Devices that are missing data because they are full. */
-  readonly full: readonly number[];
-  readonly copiedRows: number;
-  readonly copiedBlobs: number;
-  readonly copiedBytes: number;
-  readonly handedBack: number;
-  readonly healed: number;
-  readonly scrubbedBytes: number;
-  /** Since when every device has completed a scrub. Undefined while one has not. */
-  readonly scrubbedUs: number | undefined;
-  readonly foundBad: number;
-  readonly failedReads: number;
-  /** What repair has no source for. Only verification knows whether a user needs it. */
-  readonly irreparable: readonly Irreparable[];
-  readonly reclaim: ReclaimProgress;
-  readonly freedBlobs: number;
-  readonly restoredBlobs: number;
-  readonly freedBytes: number;
-  readonly forgottenRows: number;
-  /** The moving partitions, and how many of them no longer need their old primary. */
-  readonly moves: MoveProgress;
-  /** Devices that keep moving partitions from being settled. */
-  readonly movesWaitFor: readonly number[];
-  /** Bytes copied to new primaries during ring changes. */
-  readonly movedBytes: number;
-  readonly fragments: RebuildProgress & { readonly rebuilt: number };
 }
 
 export interface Replicator {

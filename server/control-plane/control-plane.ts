@@ -7,13 +7,10 @@ import { followStoredBytes } from '#core/usage';
 import { sqlitePathIn } from '#failover/database/sqlite-file';
 import { databaseAccess, openSoleLog } from '#failover/database-access';
 import type { SoleLog } from '#failover/ring-log/sole-log';
-import type { HostingMember } from '#hosts/members/member-hosts';
-import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
-import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { FolderKeys } from '#membership/keys/folder-keys';
-import { addressOf, type BaseAddress } from '#membership/ports';
+import { addressOf } from '#membership/ports';
 import { about, joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { version } from '#membership/version';
@@ -41,6 +38,7 @@ import { openTargetCalls } from './calls/target-calls.ts';
 import { tenantCalls } from './calls/tenant-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import { websiteUrls } from './calls/website-urls.ts';
+import type { ControlPlaneParts } from './control-plane-parts.ts';
 import { type ControlCore, openControlCore } from './core.ts';
 import { copyTemplateIfNew } from './database-template.ts';
 import { readFirstStart } from './first-start.ts';
@@ -51,23 +49,6 @@ import { openRegionCalls } from './regions.ts';
 import { serviceProject } from './service-project.ts';
 import { isEnabled } from './services/service-table.ts';
 import { Services } from './services/services.ts';
-
-export interface ControlPlaneParts {
-  readonly folder: DataFolder;
-  readonly baseAddress: BaseAddress;
-  readonly salt: Buffer;
-  /** See `FolderKeys`. */
-  readonly handoverKey?: Buffer | undefined;
-  readonly only: ServiceSet;
-  /** True under `pileus up`, which installs packages and maintains `openrc` and `clouds.yaml`. */
-  readonly preparesMachine: boolean;
-  /** The PID reported for the cloud: the supervisor's, if there is one. */
-  readonly pid: number;
-  /** Where the API listens. Its port belongs to the data plane, which forwards the requests. */
-  readonly apiSocket: string;
-  /** Set on a cluster of members. */
-  readonly member?: HostingMember | undefined;
-}
 
 interface IdentityParts extends ControlPlaneParts {
   readonly data: DataPlane;

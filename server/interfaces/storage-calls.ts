@@ -9,7 +9,8 @@ import {
   type StoredBytes,
   type VolumeService,
 } from '#block-gateway';
-import { type ReadPart, readVolume, snapshotBytes } from '#block-gateway/volume-bytes';
+import { readVolume, snapshotBytes } from '#block-gateway/volume-bytes';
+import type { ReadPart } from '#block-gateway/volumes/read-point';
 import type { SparseBytes } from '#common/system/sparse';
 import { type Container, type ObjectService, releaseLifecycle } from '#objects';
 import {

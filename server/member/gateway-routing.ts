@@ -2,7 +2,8 @@
 
 import { type GatewayPeers, type HolderCalls, loadRouting } from '#block-gateway';
 import { Failure } from '#common';
-import type { Member, MemberRole, Peers } from '#membership/members/member-interfaces';
+import type { Member, Peers } from '#membership/members/member';
+import type { MemberRole } from '#membership/members/member-interfaces';
 import { refuseRemovalWithLocalVolumes } from '#membership/members/roles/member-removal';
 import { gatewayName } from '../data-plane/volumes/gateway.ts';
 import { lostWritesLines } from '../data-plane/volumes/lost-writes.ts';

@@ -17,7 +17,7 @@ import type { Greeting } from '#hosts/greeting';
 import { ipOf } from '#hosts/members/member-addresses';
 import { metadataRelay } from '#hosts/metadata-relay';
 import { clusterTag, uplinkOf } from '#hosts/registry';
-import type { Peers } from '#membership/members/member-interfaces';
+import type { Peers } from '#membership/members/member';
 import { findSharedAddress } from '#membership/members/shared-address';
 import { guestPortsOf } from '../host/guest-ports.ts';
 import type { RoleMember } from './role-member.ts';

@@ -48,7 +48,7 @@ import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import { dispatch } from '../operator/dispatch.ts';
-import type { ControlInput } from '../planes/control-supervisor.ts';
+import type { ControlInput } from '../planes/control-child.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { ServerContext } from '../process/context.ts';
 import { findLaunch, relaunch } from '../process/supervisor.ts';

@@ -5,16 +5,34 @@ import * as fs from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
+import type { HttpTarget } from '#common/http/forwarding';
 import { processorMsOfTree } from '#common/system/processes';
 import { processTime } from '#common/time/timeline';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
-import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import { pidFileOf, writePidFile } from '../process/pid-files.ts';
 import { controlPlaneFlags, dataPlaneFlags } from '../process/supervisor.ts';
-import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-supervisor.ts';
+import type { Handover, ServedControlPlane } from './handover.ts';
 import { type ControlRoot, linkDescriptor, type ServedDataPlane } from './handover.ts';
 import { serveRows } from './remote-rows.ts';
+
+export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane };
+
+/** The second half of a start, after the database and identity. */
+export type OpenServices = (objectApi: ObjectApi) => Promise<ServedControlPlane>;
+
+/** One run of the control plane, in a child process or in this one. */
+export interface ControlPlaneInstance {
+  readonly pid: number | undefined;
+  /** Resolves to a description of the exit. */
+  readonly ended: Promise<string>;
+  readonly silentMs: number;
+  /** The API, if it can be called without a socket. */
+  readonly api?: HttpTarget | undefined;
+  open(input: ControlInput): Promise<OpenServices>;
+  stop(how: 'orderly' | 'kill'): Promise<void>;
+}
 
 export interface ChildParts {
   readonly folder: DataFolder;

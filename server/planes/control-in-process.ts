@@ -8,7 +8,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { OpenedControlPlane } from '../control-plane/control-plane.ts';
 import type { ServerContext } from '../process/context.ts';
-import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-supervisor.ts';
+import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-child.ts';
 import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 

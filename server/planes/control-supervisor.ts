@@ -4,26 +4,9 @@ import type { HttpTarget } from '#common/http/forwarding';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
 import type { ProcessStatus } from '#membership/status/cloud-status';
-import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
-import type { ChildParts } from './control-child.ts';
-import type { Handover, ServedControlPlane } from './handover.ts';
-
-export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane };
-
-/** The second half of a start, after the database and identity. */
-export type OpenServices = (objectApi: ObjectApi) => Promise<ServedControlPlane>;
-
-/** One run of the control plane, in a child process or in this one. */
-export interface ControlPlaneInstance {
-  readonly pid: number | undefined;
-  /** Resolves to a description of the exit. */
-  readonly ended: Promise<string>;
-  readonly silentMs: number;
-  /** The API, if it can be called without a socket. */
-  readonly api?: HttpTarget | undefined;
-  open(input: ControlInput): Promise<OpenServices>;
-  stop(how: 'orderly' | 'kill'): Promise<void>;
-}
+import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
+import type { ChildParts, ControlInput, ControlPlaneInstance } from './control-child.ts';
+import type { ServedControlPlane } from './handover.ts';
 
 export interface ControlSupervisorParts extends ChildParts {
   spawn(): ControlPlaneInstance;

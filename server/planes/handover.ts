@@ -2,7 +2,7 @@
 import type { KeyAndCertificate } from '#common';
 import type { Timeline } from '#common/time/timeline';
 import type { CloudInfo } from '#core/control/calls/call-results';
-import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
+import type { ControlPlaneParts } from '../control-plane/control-plane-parts.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { GatewayCalls } from '../interfaces/storage-calls.ts';
 import type { ServerContext } from '../process/context.ts';

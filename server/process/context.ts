@@ -1,13 +1,12 @@
 /** The components and settings that every part of a process receives. */
 
 import type { Address, MemoryBudget, ProcessContext, ThreadCalls } from '#common';
-import type { ConnectionBalance, ConnectionCounts } from '#common/threads/connection-balance';
+import type { ConnectionBalance } from '#common/threads/connection-balance';
 import type { ProcessClock } from '#membership/clock/process-clock';
-import type { SharedByWorkers } from '#objects/containers/shared-by-workers';
 import type { WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { Settings } from '../settings.ts';
-import type { Machine } from './machine.ts';
+import type { ConnectionKind, Machine, SharedCounters } from './machine.ts';
 
 /** The process name of a cloud's first machine, and of every control plane under `pileus up`. */
 export const firstProcessName = 'pileus';
@@ -28,8 +27,6 @@ export interface WorkerShare {
   readonly counters: SharedCounters;
   readonly balances: Readonly<Record<ConnectionKind, ConnectionBalance>>;
 }
-
-export type ConnectionKind = 'http' | 'devices';
 
 /** Something that every running worker does. Roles are taken in order, and left in reverse. */
 export interface WorkerRole<Calls> {
@@ -56,15 +53,4 @@ export interface WorkerThreads extends WorkerShare {
   spread(address: Address, kind: ConnectionKind): () => void;
   /** As JSON, of all workers but the main thread. */
   metrics(): Promise<string[]>;
-}
-
-/** Counters that all workers see. */
-export interface SharedCounters extends Readonly<Record<ConnectionKind, ConnectionCounts>> {
-  readonly objects: SharedByWorkers;
-  readonly iamChanges: Int32Array;
-  /** Each worker's share of the connections; 0 unless it is serving. */
-  readonly weights: Float32Array;
-  /** The state and the account of space of each file system. */
-  readonly disks: SharedArrayBuffer;
-  readonly slowCalls: SharedArrayBuffer;
 }

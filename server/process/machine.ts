@@ -17,15 +17,29 @@ import type {
 import type { RunningMd5 } from '#common/crypto/md5';
 import type { Mapping } from '#common/memory/aligned-region';
 import type { MachineTime } from '#common/system/machine-time';
+import type { ConnectionCounts } from '#common/threads/connection-balance';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import type { CheckedTime } from '#common/time/timeline';
 import type { MachineLoad } from '#core/dashboard/history/machine-load';
 import type { SqliteAccess } from '#failover/ring-log/sqlite-log';
 import type { InventoryParts } from '#membership/disks/disk-inventory';
 import type { FolderAccess } from '#membership/folder/data-folder';
+import type { SharedByWorkers } from '#objects/containers/shared-by-workers';
 import type { IndexStorage } from '#storage-node';
 import type { Settings } from '../settings.ts';
-import type { SharedCounters } from './context.ts';
+
+export type ConnectionKind = 'http' | 'devices';
+
+/** Counters that all workers see. */
+export interface SharedCounters extends Readonly<Record<ConnectionKind, ConnectionCounts>> {
+  readonly objects: SharedByWorkers;
+  readonly iamChanges: Int32Array;
+  /** Each worker's share of the connections; 0 unless it is serving. */
+  readonly weights: Float32Array;
+  /** The state and the account of space of each file system. */
+  readonly disks: SharedArrayBuffer;
+  readonly slowCalls: SharedArrayBuffer;
+}
 
 export interface Machine
   extends FolderAccess,

@@ -11,7 +11,7 @@ import type { Traffic } from '#proxy/traffic';
 import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import type { RingEpochs, TlsIdentity } from '#wire';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import type { ConnectionKind } from '../process/context.ts';
+import type { ConnectionKind } from '../process/machine.ts';
 
 export interface ObjectsStart {
   readonly map: MapFile;

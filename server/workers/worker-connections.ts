@@ -2,8 +2,8 @@
 
 import type { Address, ThreadCalls } from '#common';
 import { ConnectionBalance, chooseWorker } from '#common/threads/connection-balance';
-import type { ConnectionKind, SharedCounters, WorkerShare } from '../process/context.ts';
-import type { Threads } from '../process/machine.ts';
+import type { WorkerShare } from '../process/context.ts';
+import type { ConnectionKind, SharedCounters, Threads } from '../process/machine.ts';
 import { type ThreadLoad, watchUtilization } from './event-loop.ts';
 import { callsOf, type WorkerCalls } from './worker-calls.ts';
 

@@ -17,7 +17,7 @@ import {
 } from '#common';
 import type { WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
-import type { SharedCounters } from '../process/context.ts';
+import type { SharedCounters } from '../process/machine.ts';
 import { prepareSlices } from './prepare-slices.ts';
 import { nextWeights, type Scaling, type ScalingLimits } from './scaling.ts';
 import type { WorkerPool } from './worker-pool.ts';

@@ -1,5 +1,6 @@
 /** The past and plausible bugs that `planted-bugs.ts` applies to a copy of the sources. */
 
+import type { Bug } from './bug.ts';
 import { clockBugs } from './clocks/known-bugs.ts';
 import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
@@ -11,36 +12,6 @@ import { regionLinkBugs } from './regions/link/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
 import { rollbackBugs } from './rollbacks/known-bugs.ts';
 import { workerBugs } from './worker-bugs.ts';
-
-export interface Edit {
-  readonly file: string;
-  readonly from: string;
-  readonly to: string;
-}
-
-export interface Bug extends Edit {
-  readonly name: string;
-  /** The simulation that should find it. The default is the cluster simulation. */
-  readonly only?:
-    | 'product'
-    | 'owners'
-    | 'regions'
-    | 'region-link'
-    | 'failover'
-    | 'rollbacks'
-    | 'leases'
-    | 'members'
-    | 'member-record'
-    | 'objects'
-    | 'volumes'
-    | 'gateways';
-  /** Workers per process, for a bug that seeds with one worker cannot show. */
-  readonly workers?: number;
-  /** Simulated time per seed, for a bug that a directed fault shows without random ones. */
-  readonly days?: string;
-  /** Further edits that the bug needs. */
-  readonly also?: readonly Edit[];
-}
 
 export const bugs: readonly Bug[] = [
   ...productBugs,

@@ -1,6 +1,6 @@
 /** Preloaded by `planted-bugs.ts`: applies the edits in its URL to the modules as they load. */
 import { registerHooks } from 'node:module';
-import type { Edit } from './known-bugs.ts';
+import type { Edit } from './bug.ts';
 
 const edits: readonly Edit[] = JSON.parse(new URL(import.meta.url).searchParams.get('edits') ?? '');
 const editsByUrl = Map.groupBy(edits, ({ file }) => new URL(`../../${file}`, import.meta.url).href);

@@ -3,7 +3,8 @@ import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Bug, bugs } from './known-bugs.ts';
+import type { Bug } from './bug.ts';
+import { bugs } from './known-bugs.ts';
 import { profiles } from './product/blueprint.ts';
 
 const help = `node test/sim/planted-bugs.ts [--at-once 1] [--processor-minutes 20] [--product] [name…]

@@ -1,5 +1,5 @@
 /** Planted bugs in the division of a device and of an API node among workers. */
-import type { Bug } from './known-bugs.ts';
+import type { Bug } from './bug.ts';
 
 export const workerBugs: readonly Bug[] = [
   {

@@ -1,18 +1,6 @@
-/** Run-time imports form no cycle. */
+/** No files import each other in a circle, not even for types or lazily. */
 import { expect, test } from 'vitest';
 import { fileOf, importsOf, type Source, sources } from './sources.ts';
-
-/** The imports that are not only for types. */
-function neededBy(source: Source): string[] {
-  const statements = source.text.matchAll(
-    /^(?:import|export) (?!type\b)([^;'"]*?) from '([^']+)'/gm,
-  );
-  return [...statements].flatMap(([, what = '', specifier = '']) => {
-    const names = what.startsWith('{') ? what.slice(1, -1).split(',') : [what];
-    const areTypes = names.every((name) => name.trim() === '' || name.trim().startsWith('type '));
-    return areTypes ? [] : (fileOf(source, specifier) ?? []);
-  });
-}
 
 /** The strongly connected components, by Tarjan's algorithm. */
 function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
@@ -39,18 +27,11 @@ function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
   return circles;
 }
 
-test('no source file is in a run-time import cycle', () => {
-  const product = sources().filter((source) => !source.isTest);
-  expect(circlesIn(new Map(product.map((source) => [source.path, neededBy(source)])))).toEqual([]);
-});
-
-test('identity has no import cycle, even through types', () => {
-  const identity = sources().filter(
-    ({ path, isTest }) => !isTest && path.startsWith('core/identity/'),
-  );
+test('no source file is in an import cycle', () => {
+  const checked = sources().filter(({ module }) => module !== 'test');
   const imported = (source: Source) =>
     importsOf(source).flatMap((name) => fileOf(source, name) ?? []);
-  expect(circlesIn(new Map(identity.map((source) => [source.path, imported(source)])))).toEqual([]);
+  expect(circlesIn(new Map(checked.map((source) => [source.path, imported(source)])))).toEqual([]);
 });
 
 test('the check detects a cycle', () => {

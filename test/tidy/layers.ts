@@ -64,7 +64,14 @@ const sharedLayerOf: Readonly<Record<string, number>> = {
  * what it uses. A name that ends with a slash is a folder, and the empty name is the whole module.
  */
 const publicFiles: Readonly<Record<string, readonly string[]>> = {
-  'block-gateway': ['backup-stores/', 'backups', 'iscsi/iscsi', 'repair', 'volume-bytes'],
+  'block-gateway': [
+    'backup-stores/',
+    'backups',
+    'iscsi/iscsi',
+    'repair',
+    'volume-bytes',
+    'volumes/read-point',
+  ],
   'core/api': ['bounds', 'failures'],
   'cloud/baremetal': ['deploy-ramdisk'],
   'core/control': ['calls/'],

@@ -20,24 +20,19 @@ import {
 import { readAttemptOutcome } from '../codec/owner-messages.ts';
 import { payloadBytesMin } from '../codec/payload.ts';
 import { acceptOutcome, prepareOutcome, readRowReply } from '../codec/replies.ts';
+import type { Aggregate, BlobKey, Fence, Row, RowKey, RowWrite } from '../device-data.ts';
 import type { DeviceScanReply, DeviceScanRequest } from '../device-scan.ts';
 import {
   type AcceptOutcome,
-  type Aggregate,
   type BlobInfo,
-  type BlobKey,
   type BlobListRequest,
   type BlobWriteOptions,
   type BlobWriter,
   type DeviceService,
   type DeviceStatus,
-  type Fence,
   type NodeContact,
   type PrepareOutcome,
-  type Row,
-  type RowKey,
   type RowParts,
-  type RowWrite,
   type ScanPage,
   type ScanRequest,
   scanRowsMax,

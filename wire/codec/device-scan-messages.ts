@@ -1,5 +1,6 @@
 /** The codec of device scans: one flat message each way, of which each kind uses some fields. */
 
+import type { Aggregate, Fence, Row } from '../device-data.ts';
 import {
   type DeviceScanReply,
   type DeviceScanRequest,
@@ -14,7 +15,6 @@ import {
   type ScannedPartition,
   type ScannedVersion,
 } from '../device-scan.ts';
-import type { Aggregate, Fence, Row } from '../device-service.ts';
 import { noVersion } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';

@@ -1,12 +1,12 @@
 /** The codec of the change feed's messages, which are nested in device scans. */
 
+import type { RowKey } from '../device-data.ts';
 import {
   type ChangedRow,
   deviceScanEntriesMax,
   type FeedPage,
   type FeedRequest,
 } from '../device-scan.ts';
-import type { RowKey } from '../device-service.ts';
 import { noVersion } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';

@@ -1,19 +1,21 @@
 /** The codec of rows, blobs and device status. Field numbers are those of `proto/device.proto`. */
 
 import { Failure } from '#common';
+import type {
+  AcceptedVersion,
+  Aggregate,
+  BlobKey,
+  Fence,
+  Row,
+  RowHistory,
+  RowKey,
+} from '../device-data.ts';
 import {
-  type AcceptedVersion,
-  type Aggregate,
   type BlobInfo,
-  type BlobKey,
   type BlobWriteOptions,
   blobIdPattern,
   type DeviceState,
   type DeviceStatus,
-  type Fence,
-  type Row,
-  type RowHistory,
-  type RowKey,
   type ScanPage,
   type ScanRequest,
   scanRowsMax,

@@ -1,5 +1,5 @@
 /** The codec of an owner's reply to `write_row`. */
-import type { Row } from '../device-service.ts';
+import type { Row } from '../device-data.ts';
 import type { AttemptOutcome } from '../row-owner.ts';
 import { noVersion } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';

@@ -1,6 +1,7 @@
 /** The codec of handshakes, failures, and the requests and replies for single rows. */
 import { Failure, type FailureKind, messageOf } from '#common';
-import type { AcceptOutcome, PrepareOutcome, Row, RowKey, RowParts } from '../device-service.ts';
+import type { Row, RowKey } from '../device-data.ts';
+import type { AcceptOutcome, PrepareOutcome, RowParts } from '../device-service.ts';
 import { noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';

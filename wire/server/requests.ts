@@ -18,12 +18,11 @@ import {
 } from '../codec/messages.ts';
 import { writeAttemptOutcome } from '../codec/owner-messages.ts';
 import { readPrepare, readReadRow, writeRowReply } from '../codec/replies.ts';
+import type { BlobKey, Row } from '../device-data.ts';
 import type {
   BlobInfo,
-  BlobKey,
   BlobListRequest,
   DeviceService,
-  Row,
   RowParts,
   ScanPage,
 } from '../device-service.ts';

@@ -1,7 +1,7 @@
 /** Request builders for the device contract tests. */
 import { expect } from 'vitest';
 import { Failure, type FailureKind } from '#common';
-import type { BlobKey, RowKey, RowWrite } from '../device-service.ts';
+import type { BlobKey, RowKey, RowWrite } from '../device-data.ts';
 import type { Version } from '../versions.ts';
 
 export const at = (timeUs: number, coordinator = 1): Version => ({ timeUs, coordinator });

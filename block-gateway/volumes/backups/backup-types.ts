@@ -1,5 +1,5 @@
 /** Backup requests, records and stores. */
-import type { Replacement, SnapshotInfo } from '../service.ts';
+import type { Replacement, SnapshotInfo } from '../snapshot-types.ts';
 
 /** A container, an S3 bucket or another cluster. Names use letters, digits and `-_./`. */
 export interface BackupStore {

@@ -9,7 +9,7 @@ import type { OpenVolumes } from '../open-volumes.ts';
 import type { PointReader } from '../point-reader.ts';
 import { checkReady, requireHead } from '../points.ts';
 import { afterRevert, type RevertTarget, revertsOf } from '../revert.ts';
-import type { VolumesOptions } from '../volumes.ts';
+import type { VolumesOptions } from '../volumes-options.ts';
 
 interface HeadsParts {
   readonly held: OpenVolumes;

@@ -16,7 +16,7 @@ import { settleIndex } from '../index-rows.ts';
 import { badVolume } from '../new-volume.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { Points } from '../points.ts';
-import type { Replacement } from '../service.ts';
+import type { Replacement } from '../snapshot-types.ts';
 import {
   type Contents,
   contentRef,

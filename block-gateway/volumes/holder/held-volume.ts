@@ -5,8 +5,12 @@ import type { Lease } from '../../engine/head/lease.ts';
 import type { Volume } from '../../engine/volume.ts';
 import type { VolumeStats } from '../../engine/volume-stats.ts';
 import type { MovableConnection, TransmissionTerms } from '../../nbd/exports.ts';
-import type { NbdWriter } from './router.ts';
-import type { SessionConnection } from './sessions.ts';
+import type { SessionConnection, Writer } from './sessions.ts';
+
+/** A read-write NBD connection at the holder. */
+export interface NbdWriter extends Writer {
+  readonly volume: HeldVolume;
+}
 
 type State = 'id' | 'epoch' | 'head' | 'sizeBytes' | 'failed' | 'ended';
 type Calls =

@@ -2,10 +2,7 @@
 
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
-import type { VolumeHead, VolumeSpace } from '../../engine/head/head.ts';
-import type { Pin } from '../../engine/points/pin-rows.ts';
-import type { PinRequest } from '../../engine/points/pinning.ts';
-import type { VolumeStats } from '../../engine/volume-stats.ts';
+import type { VolumeHead } from '../../engine/head/head.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
 import { volumeIdOf } from '../contents/content-row.ts';
 import { newKey } from '../new-key.ts';
@@ -13,42 +10,11 @@ import { changedHead } from '../new-volume.ts';
 import { checkNotOpenElsewhere } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { Points } from '../points.ts';
-import type { ChangeVolume, DeleteVolume } from '../service.ts';
+import type { ConnectionFilter, HolderCalls } from './router.ts';
 import type { Seats } from './seats.ts';
-import type { Traffic, TrafficQuery, VolumeTraffic } from './traffic.ts';
-
-/** Selects connections to close: all, an attachment's, or those without one of its nonces. */
-export interface ConnectionFilter {
-  readonly attachment?: string;
-  readonly butNonce?: string;
-}
+import type { Traffic } from './traffic.ts';
 
 export type Detached = (volume: string, ended: ConnectionFilter) => void;
-
-/** What one gateway has in memory about some volumes. */
-export interface GatewayActivity {
-  readonly sinceS: number;
-  readonly open: readonly { readonly content: string; readonly space: VolumeSpace }[];
-  readonly traffic: readonly VolumeTraffic[];
-}
-
-export interface HolderCalls {
-  ping(): Promise<void>;
-  extend(head: VolumeHead, sizeBytes: number): Promise<VolumeHead>;
-  change(head: VolumeHead, change: ChangeVolume): Promise<VolumeHead>;
-  rekey(head: VolumeHead, keyId: string): Promise<VolumeHead>;
-  revert: ContentHeads['revert'];
-  delete(head: VolumeHead, options: DeleteVolume): Promise<void>;
-  stats(head: VolumeHead): Promise<VolumeStats>;
-  pin(head: VolumeHead, request: PinRequest): Promise<Pin>;
-  releasePin(head: VolumeHead, pin: Pin): Promise<void>;
-  checkUnused(head: VolumeHead): Promise<void>;
-  /** Closes the volume for another gateway. False if it is in use or has unstorable writes. */
-  handOver(head: VolumeHead): Promise<boolean>;
-  disconnect(volume: string, ended: ConnectionFilter): Promise<void>;
-  connected(volumes: readonly string[]): Promise<readonly string[]>;
-  activity(volumes: readonly string[], query: TrafficQuery | undefined): Promise<GatewayActivity>;
-}
 
 interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect' | 'connected'> {
   readonly context: EngineContext;

@@ -5,10 +5,9 @@ import { noHolder, type VolumeHead } from '../../engine/head/head.ts';
 import { type Attachments, missingAttachment } from '../attachments.ts';
 import { findCurrentHead, volumeIdOf } from '../contents/content-row.ts';
 import type { TakeRequest, VolumeHolding, VolumeWriter } from '../service.ts';
-import type { HolderCalls } from './holder-calls.ts';
 import { admitted, displaced, type Holder, type Holding, rivalsOf, without } from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
-import type { Router } from './router.ts';
+import type { HolderCalls, Router } from './router.ts';
 import type { VolumeConnection } from './traffic.ts';
 
 const gatewayLimitMs = 3_000;

@@ -1,7 +1,8 @@
 /** A member's read waits out a partition, like a write: an error would reach the guest. */
 import type { Clock } from '#common';
 import { isBusyOrUnreachable } from '../open-volumes.ts';
-import type { NbdWriter, WriterPolicy } from './router.ts';
+import type { NbdWriter } from './held-volume.ts';
+import type { WriterPolicy } from './router.ts';
 
 interface Reading {
   readonly writer: NbdWriter;

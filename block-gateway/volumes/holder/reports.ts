@@ -22,12 +22,11 @@ import { type IoSpan, ioSpans, stepStartOf } from '../../nbd/io-meter.ts';
 import { findCurrentHead, volumeIdOf } from '../contents/content-row.ts';
 import type { DeletedParent, VolumeHolding } from '../service.ts';
 import { deletedParentOf } from '../views.ts';
-import type { GatewayActivity } from './holder-calls.ts';
 import { type Holding, unheld } from './holding.ts';
 import { readHolding } from './holding-row.ts';
 import { withConnections } from './holdings.ts';
 import { type IoPoint, ioSeriesOf } from './io-series.ts';
-import type { Router } from './router.ts';
+import type { GatewayActivity, Router } from './router.ts';
 import type { TrafficQuery, VolumeConnection } from './traffic.ts';
 
 export interface VolumeReport {

@@ -1,21 +1,45 @@
 /** Routes requests to a volume's holder: the gateway that its head row names. */
 
-import type { VolumeHead } from '../../engine/head/head.ts';
+import type { VolumeHead, VolumeSpace } from '../../engine/head/head.ts';
 import type { GroupBarrier } from '../../engine/points/group-barrier.ts';
-import type { ExportRequest, NbdAttachment, NbdClient, NbdRelay } from '../../nbd/exports.ts';
-import type { OpenVolume } from '../service.ts';
-import type { HeldVolume } from './held-volume.ts';
-import type { ConnectionFilter, HolderCalls } from './holder-calls.ts';
+import type { Pin } from '../../engine/points/pin-rows.ts';
+import type { PinRequest } from '../../engine/points/pinning.ts';
+import type { VolumeStats } from '../../engine/volume-stats.ts';
+import type { ExportRequest, NbdAttachment, NbdRelay } from '../../nbd/exports.ts';
+import type { RevertTarget } from '../revert.ts';
+import type { ChangeVolume, DeleteVolume, OpenVolume } from '../service.ts';
+import type { HeldVolume, NbdWriter } from './held-volume.ts';
+import type { TrafficQuery, VolumeTraffic } from './traffic.ts';
 
-/** A read-write NBD connection at the holder. */
-export interface NbdWriter {
-  readonly volume: HeldVolume;
-  readonly client: NbdClient;
-  /** `ID.NONCE` of its attachment, if it has one. */
-  readonly credential: string | undefined;
-  /** Aborted when the connection has ended. */
-  readonly gone: AbortSignal;
-  cut(): void;
+/** Selects connections to close: all, an attachment's, or those without one of its nonces. */
+export interface ConnectionFilter {
+  readonly attachment?: string;
+  readonly butNonce?: string;
+}
+
+/** What one gateway has in memory about some volumes. */
+export interface GatewayActivity {
+  readonly sinceS: number;
+  readonly open: readonly { readonly content: string; readonly space: VolumeSpace }[];
+  readonly traffic: readonly VolumeTraffic[];
+}
+
+export interface HolderCalls {
+  ping(): Promise<void>;
+  extend(head: VolumeHead, sizeBytes: number): Promise<VolumeHead>;
+  change(head: VolumeHead, change: ChangeVolume): Promise<VolumeHead>;
+  rekey(head: VolumeHead, keyId: string): Promise<VolumeHead>;
+  revert(before: VolumeHead, to: RevertTarget, id: string | undefined): Promise<VolumeHead>;
+  delete(head: VolumeHead, options: DeleteVolume): Promise<void>;
+  stats(head: VolumeHead): Promise<VolumeStats>;
+  pin(head: VolumeHead, request: PinRequest): Promise<Pin>;
+  releasePin(head: VolumeHead, pin: Pin): Promise<void>;
+  checkUnused(head: VolumeHead): Promise<void>;
+  /** Closes the volume for another gateway. False if it is in use or has unstorable writes. */
+  handOver(head: VolumeHead): Promise<boolean>;
+  disconnect(volume: string, ended: ConnectionFilter): Promise<void>;
+  connected(volumes: readonly string[]): Promise<readonly string[]>;
+  activity(volumes: readonly string[], query: TrafficQuery | undefined): Promise<GatewayActivity>;
 }
 
 export interface WriterPolicy {

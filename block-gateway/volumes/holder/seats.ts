@@ -10,9 +10,9 @@
 import { Failure, isFailure, KeyedLocks, pollUntil, retry } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { isBusyOrUnreachable } from '../open-volumes.ts';
+import type { NbdWriter } from './held-volume.ts';
 import { admitted, type Entrant, type Holding, holds, rivalsOf, without } from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
-import type { NbdWriter } from './router.ts';
 import type { WriteRight } from './sessions.ts';
 
 /** `closed` is a DISC. `interrupted` is the gateway's doing, and the client may not notice. */

@@ -6,8 +6,8 @@
  *   2. A superseded connection may still write what no later session has read or written.
  */
 import { Failure, type Logger } from '#common';
+import type { NbdClient } from '../../nbd/exports.ts';
 import { ByteRanges } from './byte-ranges.ts';
-import type { NbdWriter } from './router.ts';
 
 /** Whether a connection's attachment holds the volume (`seats.ts`). */
 export interface WriteRight {
@@ -18,9 +18,15 @@ export interface WriteRight {
   acquire(): Promise<void>;
 }
 
-type Writer = Pick<NbdWriter, 'client' | 'credential' | 'gone' | 'cut'> & {
+export interface Writer {
   readonly volume: { readonly id: string };
-};
+  readonly client: NbdClient;
+  /** `ID.NONCE` of its attachment, if it has one. */
+  readonly credential: string | undefined;
+  /** Aborted when the connection has ended. */
+  readonly gone: AbortSignal;
+  cut(): void;
+}
 
 interface Session {
   /** The open connections of earlier sessions. */

@@ -9,9 +9,8 @@ import type { ContentHeads } from '../contents/content-heads.ts';
 import { currentContent } from '../contents/content-row.ts';
 import { waitForHolderClose } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
-import type { HolderCalls } from './holder-calls.ts';
 import { invalidateIfLocal } from './holdings.ts';
-import type { Router } from './router.ts';
+import type { HolderCalls, Router } from './router.ts';
 import type { Seats } from './seats.ts';
 import type { Traffic } from './traffic.ts';
 

@@ -15,7 +15,7 @@ import { requireImage } from '../images/records.ts';
 import { storeOrDeduplicate } from './contents.ts';
 import type { ImageHashes } from './digests.ts';
 import { ingestImageData } from './ingest.ts';
-import type { VolumeContent } from './interfaces.ts';
+import type { VolumeContent, VolumeSnapshot } from './interfaces.ts';
 import {
   attachContent,
   beginTransfer,
@@ -23,11 +23,6 @@ import {
   runTransfer,
   transferLeaseRenewer,
 } from './transfers.ts';
-
-export interface VolumeSnapshot {
-  readonly volume: string;
-  readonly snapshot: string;
-}
 
 export interface FillOptions {
   /** Computes the checksums of a raw image before it becomes active. */

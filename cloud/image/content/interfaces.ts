@@ -3,7 +3,11 @@
 import type { SparseBytes } from '#common/system/sparse';
 import type { SourceObject, SourceReader } from '#core/api';
 import type { StoredContent } from '#core/disk-files/stored-content';
-import type { VolumeSnapshot } from './from-volume.ts';
+
+export interface VolumeSnapshot {
+  readonly volume: string;
+  readonly snapshot: string;
+}
 
 /** Image files by name, stored in a service account. */
 export interface ContentStore {

@@ -2,7 +2,6 @@
 
 import type { Readable } from 'node:stream';
 import { request } from '#common/testing/http';
-import type { ImageTestService } from './test-service.ts';
 
 export interface ImageApiResponse {
   readonly status: number;
@@ -41,7 +40,16 @@ export async function send(
   return { status: answer.statusCode, headers: answer.headers, bytes, json };
 }
 
-export const patch = (world: ImageTestService, token: string, id: string, changes: unknown) =>
+interface ImageApi {
+  call(
+    token: string,
+    method: string,
+    path: string,
+    options?: CallOptions,
+  ): Promise<ImageApiResponse>;
+}
+
+export const patch = (world: ImageApi, token: string, id: string, changes: unknown) =>
   world.call(token, 'PATCH', `/v2/images/${id}`, {
     body: changes,
     headers: { 'content-type': 'application/openstack-images-v2.1-json-patch' },
@@ -54,7 +62,7 @@ export function textOf(value: JsonValue | undefined): string {
 
 /** Creates an image, uploads any data, and returns its ID. */
 export async function newImage(
-  world: ImageTestService,
+  world: ImageApi,
   token: string,
   fields: object = {},
   data?: Buffer,

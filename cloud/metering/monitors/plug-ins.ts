@@ -5,8 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, messageOf, systemClock, unlessLate } from '#common';
-import type { Sample } from '../index.ts';
-import type { Monitor } from './monitor.ts';
+import type { Monitor, Sample } from './monitor.ts';
 
 const Shape = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 255, pattern: '^[^/]+$' }),

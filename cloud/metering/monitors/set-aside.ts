@@ -2,7 +2,7 @@
 
 import { findRow, updateRows } from '#core/state';
 import type { Creator } from '../caller.ts';
-import type { Tx } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { creatorOfRow, derivedIdOf, presentResource } from '../resources/resource-rows.ts';
 import type { ResourceRow } from '../tables.ts';
 

@@ -1,7 +1,7 @@
 /** Rows of archive policies and archive policy rules. */
 
 import { findRow } from '#core/state';
-import type { Db, Tx } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { invalid } from '../failures.ts';
 import { type ArchivePolicy, keepUsOf } from '../series/archive.ts';
 import type { ArchivePolicyRow } from '../tables.ts';

@@ -9,7 +9,8 @@ import {
   uuidOf,
 } from '../caller.ts';
 import { inChunks, keysAtOnce } from '../chunks.ts';
-import { type Db, type MeteringCore, metricQuota, type Tx } from '../core.ts';
+import { type MeteringCore, metricQuota } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { invalid, missing } from '../failures.ts';
 import { type ArchivePolicy, policyView } from '../series/archive.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';

@@ -12,7 +12,8 @@ import {
   route,
   uuidOf,
 } from '../caller.ts';
-import type { MeteringCore, Tx } from '../core.ts';
+import type { MeteringCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { conflict, invalid, structuredFailure } from '../failures.ts';
 import { type Field, field } from '../search/fields.ts';
 import type { Condition } from '../search/filter.ts';

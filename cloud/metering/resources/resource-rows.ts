@@ -13,7 +13,8 @@ import {
   type Request,
   uuidOf,
 } from '../caller.ts';
-import type { Db, MeteringCore, Tx } from '../core.ts';
+import type { MeteringCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { invalid, missing } from '../failures.ts';
 import {
   fromStoredAttribute,

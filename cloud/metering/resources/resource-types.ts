@@ -4,7 +4,8 @@ import { isFailure } from '#common';
 import { type ApiReply, closedObject, type Route } from '#core/api';
 import { deleteRows, findRows } from '#core/state';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
-import type { MeteringCore, Tx } from '../core.ts';
+import type { MeteringCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { conflict, invalid } from '../failures.ts';
 import {
   type Attribute,

@@ -2,7 +2,8 @@
 
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
 import { type Creator, uuidOf } from '../caller.ts';
-import type { MeteringCore, Tx } from '../core.ts';
+import type { MeteringCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { conflict, invalid, invalidInput } from '../failures.ts';
 import { labelledType, parseLabels } from '../prometheus/labelled.ts';
 import {

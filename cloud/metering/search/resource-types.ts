@@ -2,7 +2,7 @@
 
 import { findRow } from '#core/state';
 import { uuidOf } from '../caller.ts';
-import type { Db, Tx } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { invalidInput, missing } from '../failures.ts';
 import { resourceTime, timeOf } from '../series/times.ts';
 

@@ -1,7 +1,7 @@
 /** IP address allocation. Each allocated address is a claim in the database. */
 import type { Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import type { FixedIp, Subnet } from '../model/documents.ts';
+import type { FixedIp, Subnet } from '../model/document.ts';
 import { claim, claimed, unclaim } from '../model/store.ts';
 import { cidrOf, contains, parseIp, renderIp } from './ip.ts';
 import { slaacAddress } from './mac.ts';

@@ -1,6 +1,6 @@
 /** Allocation pools of subnets. */
 import { fail } from '../failures.ts';
-import type { Pool, Subnet } from '../model/documents.ts';
+import type { Pool, Subnet } from '../model/document.ts';
 import { cidrOf, contains, parseIp, renderIp } from './ip.ts';
 
 export function defaultPools(text: string, gateway: string | null): Pool[] {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { NetworkTables } from '#core/schemas/network/migrations';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import type { NetworkCore, Tx } from '../core.ts';
-import type { Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
 import { readStandings } from '../tenancy/standing.ts';
 import type { BalancedVip, Balancing, Forwarding, VipStatus } from './interface.ts';
 import { containsIp, interfaceOwner, Topology } from './topology.ts';

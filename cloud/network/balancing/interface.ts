@@ -1,6 +1,6 @@
 /** The network's interface to the load balancer service. It uses the caller's transaction. */
 import type { AnyTransaction } from '#core/state';
-import type { Document, Subnet } from '../model/documents.ts';
+import type { Document, Subnet } from '../model/document.ts';
 
 /** The kind of network function that serves proxied frontends. Its owner is the balancer. */
 export const proxyKind = 'haproxy';

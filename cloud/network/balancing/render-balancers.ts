@@ -8,11 +8,11 @@
  *  3. A floating IP is a further VIP, on the tenant's router too, in place of a NAT row.
  */
 import { versionOf } from '../addresses/ip.ts';
-import { isRouterPort } from '../firewalls/scopes.ts';
 import type { NetworkFunction } from '../functions/interface.ts';
 import type { FloatingIp, Port } from '../model/documents.ts';
 import type { Desired } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import { Barriers } from './barriers.ts';
 import { type BalancedVip, type Frontend, proxyKind } from './interface.ts';
 import { type Checkpoint, renderBarriers } from './render-barriers.ts';

@@ -1,5 +1,7 @@
 /** Decides which targets of a frontend get new connections. */
-import type { Port, Subnet } from '../model/documents.ts';
+
+import type { Subnet } from '../model/document.ts';
+import type { Port } from '../model/documents.ts';
 import type { BalancedVip, Frontend, Target } from './interface.ts';
 import { containsIp, type Topology } from './topology.ts';
 

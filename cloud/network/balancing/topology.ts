@@ -1,6 +1,7 @@
 /** A VIP's router, and the subnets and ports that OVN can reach from it. */
 import { cidrOf, contains, parseIp } from '../addresses/ip.ts';
-import type { Port, Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Port } from '../model/documents.ts';
 import { rightsOf, type Standings } from '../tenancy/standing.ts';
 
 export const interfaceOwner = 'network:router_interface';

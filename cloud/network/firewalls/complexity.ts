@@ -1,10 +1,10 @@
 /** Refuses a change that would put too many flows into the switches, which all projects share. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import { compile, flowsMax, flowsOf } from './compile.ts';
 import { type FirewallGroup, type FirewallPolicy, groupsOf } from './documents.ts';
 import { filtersOf } from './filters.ts';
-import { isRouterPort } from './scopes.ts';
 
 const groupFlowsMax = 2 * flowsMax;
 

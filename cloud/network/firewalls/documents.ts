@@ -1,5 +1,5 @@
 /** The stored resources of FWaaS v2. */
-import type { Document } from '../model/documents.ts';
+import type { Document } from '../model/document.ts';
 
 export interface FirewallRule extends Document {
   readonly shared: boolean;

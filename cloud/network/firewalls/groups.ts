@@ -9,11 +9,11 @@ import { notFound } from '../model/not-found.ts';
 import { flag, listOf, orNull, uuid } from '../model/readers.ts';
 import type { Resource, View } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import { checkComplexity } from './complexity.ts';
 import { defaultName, ensureDefaultFirewall } from './default-group.ts';
 import { type FirewallGroup, isEnforced, policiesOf } from './documents.ts';
 import { checkReferences, commonAttributes, firewallResource, refuseUsed } from './references.ts';
-import { isRouterPort } from './scopes.ts';
 
 const portsMax = 256;
 

@@ -1,7 +1,7 @@
 /** Compiled policies in OVN's match language, cached because each pass renders every group. */
 import { hash } from 'node:crypto';
 import { renderIp } from '../addresses/ip.ts';
-import type { Document } from '../model/documents.ts';
+import type { Document } from '../model/document.ts';
 import { compile, type Filter, fields, type Region } from './compile.ts';
 import type { Prefix } from './ranges.ts';
 

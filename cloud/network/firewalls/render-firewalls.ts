@@ -16,10 +16,11 @@ import type { Model } from '../ovn/model.ts';
 import { groupName } from '../ovn/render-groups.ts';
 import type { Value } from '../ovsdb/values.ts';
 import type { Tenancy } from '../tenancy/tenancy.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import { type FirewallGroup, isEnforced } from './documents.ts';
 import { filtersOf } from './filters.ts';
 import { type Block, blocksOf } from './matches.ts';
-import { type Direction, exemptionsOf, isRouterPort, type Scope, scopesOf } from './scopes.ts';
+import { type Direction, exemptionsOf, type Scope, scopesOf } from './scopes.ts';
 
 const priorities = { named: 2_000, unguarded: 1_100, remaining: 1_010 };
 /** Conjunctions of one priority share flows, whose actions must fit one OpenFlow message. */

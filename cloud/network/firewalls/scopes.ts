@@ -6,6 +6,7 @@ import { cidrOf } from '../addresses/ip.ts';
 import type { Port } from '../model/documents.ts';
 import type { Model } from '../ovn/model.ts';
 import type { Tenancy } from '../tenancy/tenancy.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import type { Filter } from './compile.ts';
 import type { FirewallGroup } from './documents.ts';
 import { portsOf } from './filters.ts';
@@ -24,9 +25,6 @@ export interface Scope {
 }
 
 export type Direction = 'ingress' | 'egress';
-
-export const isRouterPort = ({ device_owner: owner = '' }: Partial<Port>): boolean =>
-  owner.startsWith('network:router');
 
 /** The port of a VIP has no scope: `balancing/barriers.ts` enforces its group. */
 export function scopesOf(model: Model, tenancy: Tenancy, group: FirewallGroup): Scope[] {

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { versionOf } from '../addresses/ip.ts';
 import type { Assignment } from '../host/functions/messages.ts';
-import type { HostRoute, Subnet } from '../model/documents.ts';
+import type { HostRoute, Subnet } from '../model/document.ts';
 import type { Model } from '../ovn/model.ts';
 import { withPrefixLength } from '../ovn/naming.ts';
 import { backplanePortOf } from './backplane.ts';

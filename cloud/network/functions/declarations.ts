@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NetworkTables } from '#core/schemas/network/migrations';
 import { type AnyTransaction, tablesOf } from '#core/state';
-import type { NetworkCore, Tx } from '../core.ts';
+import { type CoreOptions, type FunctionRegistry, NetworkCore, type Tx } from '../core.ts';
 import { insertPort } from '../resources/ports/insert-port.ts';
 import { removePort } from '../resources/ports/remove-port.ts';
 import type {
@@ -13,13 +13,14 @@ import type {
   FunctionResources,
   FunctionStatus,
   NetworkFunction,
-  NetworkFunctions,
   PortDeclaration,
 } from './interface.ts';
+import { functionOwner } from './interface.ts';
 
-export const functionOwner = 'network:function';
+export const createCore = (options: CoreOptions): NetworkCore =>
+  new NetworkCore(options, (core) => new Declarations(core));
 
-export class Declarations implements NetworkFunctions {
+export class Declarations implements FunctionRegistry {
   readonly hooks = new Map<string, FunctionHooks>();
   private readonly core: NetworkCore;
   /** Replaced when the service has a backend. */

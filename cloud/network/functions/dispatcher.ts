@@ -4,7 +4,7 @@ import { messageOf } from '#common';
 import type { NetworkCore } from '../core.ts';
 import type { ManagedHost } from '../host/managed-host.ts';
 import type { Model } from '../ovn/model.ts';
-import type { Chassis } from '../ovn/render.ts';
+import type { Chassis } from '../ovn/render-options.ts';
 import { type PlannedInstance, planInstance } from './assignments.ts';
 import { HostPoller } from './host-poller.ts';
 import type {

@@ -1,6 +1,8 @@
 /** The controller's interface to network functions. See cloud/network/functions/DESIGN.md. */
 import type { AnyTransaction } from '#core/state';
-import type { Document, FixedIp, HostRoute } from '../model/documents.ts';
+import type { Document, FixedIp, HostRoute } from '../model/document.ts';
+
+export const functionOwner = 'network:function';
 
 export interface FunctionDeclaration {
   /** The resource that it serves, which has at most one function of each kind. */

@@ -1,7 +1,7 @@
 /** Decides the hosts of a function's instances. */
 
 import type { Model } from '../ovn/model.ts';
-import type { Chassis } from '../ovn/render.ts';
+import type { Chassis } from '../ovn/render-options.ts';
 import type { FunctionInstance, NetworkFunction } from './interface.ts';
 
 export type Candidate = Omit<Chassis, 'name'> & { readonly instances: number };

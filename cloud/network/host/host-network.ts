@@ -1,20 +1,10 @@
 /** A host's networking as the compute service uses it: plugs, lists and unplugs ports. */
 import { hasDevice, run } from './commands.ts';
 import { tapOf } from './names.ts';
+import type { PlugPort } from './ports/port-bridges.ts';
 import { ensurePortBridge, removePortBridges } from './ports/port-bridges.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 import { ensureVeth } from './veth-ports.ts';
-
-export interface PlugPort {
-  readonly id: string;
-  readonly macAddress: string;
-  readonly mtu: number;
-  readonly deviceId: string;
-  /** A tap if absent. */
-  readonly kind?: 'veth' | 'bridge';
-  /** An interface of the host to put into the bridge. */
-  readonly nic?: string;
-}
 
 export interface PluggedDevice {
   /** The device that the hypervisor uses: the tap, the peer of a veth, or the bridge. */

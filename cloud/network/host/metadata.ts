@@ -9,7 +9,8 @@ import * as fs from 'node:fs';
 import * as http from 'node:http';
 import type { Server, Socket } from 'node:net';
 import { type Clock, Failure, ifThere, type Logger, messageOf, Shares } from '#common';
-import type { Network, Port, Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Network, Port } from '../model/documents.ts';
 import { withPrefixLength } from '../ovn/naming.ts';
 import {
   addVethArgs,

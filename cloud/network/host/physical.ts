@@ -5,7 +5,6 @@
  */
 import { createHash } from 'node:crypto';
 import { type BridgeVeth, ensureBridgeVeth } from './bridge-veths.ts';
-import type { HostSwitch } from './switch.ts';
 
 export interface PhysicalNetwork {
   /** For example `physnet1`. */
@@ -17,22 +16,34 @@ export interface PhysicalNetwork {
 const markOf = (text: string, length: number) =>
   createHash('sha256').update(text).digest('hex').slice(0, length);
 
-const tagOf = (host: HostSwitch) => host.options.tag.slice(0, 9);
-const nameOf = (host: HostSwitch, prefix: string, name: string) =>
+/** The part of a `HostSwitch` that this file uses. */
+interface Switch {
+  readonly options: {
+    readonly tag: string;
+    readonly namespace?: string | undefined;
+    readonly physical?: readonly PhysicalNetwork[];
+  };
+  configure(...commands: readonly (readonly string[])[]): Promise<string>;
+  addBridgeCommand(name: string): string[];
+  tool(program: string, ...args: readonly string[]): Promise<string>;
+}
+
+const tagOf = (host: Switch) => host.options.tag.slice(0, 9);
+const nameOf = (host: Switch, prefix: string, name: string) =>
   `${prefix}${markOf(name, 4)}${tagOf(host)}`;
 
-const wireOf = (host: HostSwitch, name: string, bridge: string): BridgeVeth => ({
+const wireOf = (host: Switch, name: string, bridge: string): BridgeVeth => ({
   bridge,
   namespace: host.options.namespace,
   outer: nameOf(host, 'po', name),
   device: nameOf(host, 'pi', name),
 });
 
-export const physicalBridges = (host: HostSwitch): [string, string][] =>
+export const physicalBridges = (host: Switch): [string, string][] =>
   (host.options.physical ?? []).map(({ name }) => [name, nameOf(host, 'pp', name)]);
 
 /** Creates the configured bridges and removes all others. Idempotent. */
-export async function ensurePhysical(host: HostSwitch): Promise<void> {
+export async function ensurePhysical(host: Switch): Promise<void> {
   const desired = new Map(physicalBridges(host));
   const pattern = new RegExp(`^pp[0-9a-f]{4}${tagOf(host)}$`);
   const present = (await host.configure(['list-br']))
@@ -51,7 +62,7 @@ export async function ensurePhysical(host: HostSwitch): Promise<void> {
 }
 
 /** This host's MAC address on each physical network, in ovn-controller's format. */
-export const physicalMacs = (host: HostSwitch): string =>
+export const physicalMacs = (host: Switch): string =>
   (host.options.physical ?? [])
     .map(({ name }) => `${name}:${macOf(`${host.options.tag} ${name}`)}`)
     .join(',');

@@ -12,10 +12,15 @@ import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
 import { allowBridged } from './firewall/forwarding.ts';
 import { GatewayFirewall } from './firewall/gateway-firewall.ts';
 import type { GuestPorts } from './firewall/gateway-rules.ts';
-import type { MemberMeshOptions } from './members/member-meshes.ts';
+import type { MeshEndpoints } from './members/mesh.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
 import { removePortBridges } from './ports/port-bridges.ts';
+
+export interface MemberMeshOptions {
+  readonly publicBridge: string;
+  endpoints(): Promise<MeshEndpoints>;
+}
 
 export interface SwitchOptions {
   readonly folder: string;

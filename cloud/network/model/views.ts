@@ -2,7 +2,7 @@
 
 import { isoSeconds } from '#common';
 import type { Attributes } from './attributes.ts';
-import type { Document } from './documents.ts';
+import type { Document } from './document.ts';
 import type { View } from './resource.ts';
 
 export function plainView(attributes: Attributes, document: Document): Record<string, unknown> {

@@ -1,7 +1,7 @@
 /** Distributed floating IPs: in a cluster, NAT happens on the server's own host. */
 import type { FloatingIp } from '../model/documents.ts';
 import type { Model } from './model.ts';
-import type { RenderOptions } from './render.ts';
+import type { RenderOptions } from './render-options.ts';
 
 /** Undefined (centralized) if the port is unbound or its host has no external network. */
 export function distributionOf(

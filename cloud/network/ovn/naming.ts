@@ -1,6 +1,6 @@
 /** OVN's notation for subnet addresses and overlay networks. */
 import { cidrOf } from '../addresses/ip.ts';
-import type { Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
 
 export const withPrefixLength = (subnet: Pick<Subnet, 'cidr'>, address: string) =>
   `${address}/${cidrOf(subnet.cidr).prefixLength}`;

@@ -12,7 +12,8 @@ import { networkMigrations } from '#core/schemas/network/migrations';
 import { networkSettings } from '#core/schemas/network/settings';
 import { usageMigrations } from '#core/usage';
 import { TestDatabase } from '../../../core/state/testing/engines.ts';
-import { NetworkCore } from '../core.ts';
+import type { NetworkCore } from '../core.ts';
+import { createCore } from '../functions/declarations.ts';
 import { run } from '../host/commands.ts';
 import { OvsDaemon } from '../host/daemon.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
@@ -44,7 +45,7 @@ beforeAll(async () => {
   await server.ensure();
   const state = await database.open([networkMigrations, quotaMigrations, usageMigrations]);
   const common = { clock: systemClock, log: silentLogger };
-  core = new NetworkCore({
+  core = createCore({
     state,
     quotas: createQuotas(state),
     random: systemRandom,

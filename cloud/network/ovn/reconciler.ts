@@ -12,7 +12,8 @@ import { CommitWatch, incrementNbCfg } from './commit-watch.ts';
 import type { Desired, RowOwner } from './desired.ts';
 import type { Difference } from './difference.ts';
 import { type Model, ModelCache } from './model.ts';
-import { type Chassis, render } from './render.ts';
+import { render } from './render.ts';
+import type { Chassis } from './render-options.ts';
 import { fencedByTerm } from './term-fence.ts';
 
 const settleMs = 20;

@@ -1,8 +1,10 @@
 /** Renders DHCP options: one row per subnet, and one per port with extra options. */
-import type { Network, Port, Subnet } from '../model/documents.ts';
+
+import type { Subnet } from '../model/document.ts';
+import type { Network, Port } from '../model/documents.ts';
 import type { Desired } from './desired.ts';
 import { dhcpOption } from './dhcp-options.ts';
-import type { RenderOptions } from './render.ts';
+import type { RenderOptions } from './render-options.ts';
 
 export const dhcpKey = (subnet: Subnet) => `dhcp ${subnet.id}`;
 

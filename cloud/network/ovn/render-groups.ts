@@ -1,8 +1,9 @@
 /** Renders security groups as port groups with ACLs, above a default drop. */
-import { isRouterPort } from '../firewalls/scopes.ts';
+
 import type { AddressGroup, Port, SecurityGroup, SecurityGroupRule } from '../model/documents.ts';
 import { protocols } from '../resources/security-group-rules.ts';
 import type { Tenancy } from '../tenancy/tenancy.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import type { Desired } from './desired.ts';
 import type { Model } from './model.ts';
 

@@ -1,11 +1,11 @@
 /** Renders the QoS policies of ports, networks, floating IPs and router gateways. */
 import { probeOwner } from '../balancing/topology.ts';
-import { isRouterPort } from '../firewalls/scopes.ts';
 import type { Network, Port, QosRule } from '../model/documents.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import type { Desired, RowOwner } from './desired.ts';
 import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
-import type { RenderOptions } from './render.ts';
+import type { RenderOptions } from './render-options.ts';
 
 /** Only the first match applies, so a floating IP's rule precedes its router's. */
 const priorities = { gateway: 2_002, port: 2_004, floating: 2_006 } as const;

@@ -1,15 +1,17 @@
 /** Routers, their interfaces, gateways, NAT, routes and port forwardings. */
-import { isRouterPort } from '../firewalls/scopes.ts';
+
 import { renderTransitGuard, renderTransits } from '../functions/transit.ts';
-import type { Port, Router, Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Port, Router } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { bounds } from '../resources/port-forwardings.ts';
 import type { Tenancy } from '../tenancy/tenancy.ts';
+import { isRouterPort } from '../tenancy/tenancy.ts';
 import type { Desired } from './desired.ts';
 import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
 import { withPrefixLength } from './naming.ts';
-import type { Chassis, RenderOptions } from './render.ts';
+import type { Chassis, RenderOptions } from './render-options.ts';
 
 const chassisMax = 5;
 const privacyPriority = 1_000;

@@ -1,14 +1,16 @@
 /** Renders networks as logical switches, with their ports, DHCP, DNS and QoS. */
-import type { Network, Port, Subnet } from '../model/documents.ts';
+
+import type { Subnet } from '../model/document.ts';
+import type { Network, Port } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { AddressPairs, pairsOf } from './address-pairs.ts';
 import type { Desired, RowOwner } from './desired.ts';
 import { dhcpDisabledOption } from './dhcp-options.ts';
 import type { Model } from './model.ts';
 import { overlayName } from './naming.ts';
-import type { RenderOptions } from './render.ts';
 import { dhcpKey, extraOptions, renderDhcp } from './render-dhcp.ts';
 import { renderNames } from './render-names.ts';
+import type { RenderOptions } from './render-options.ts';
 import { renderQos } from './render-qos.ts';
 
 export const switchName = (networkId: string) => `pileus-${networkId}`;

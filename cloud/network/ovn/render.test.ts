@@ -4,7 +4,8 @@ import type { Kind } from '../model/documents.ts';
 import { mapOf, type Value, wireOf } from '../ovsdb/values.ts';
 import { effectiveModel } from '../tenancy/effective-model.ts';
 import type { Model } from './model.ts';
-import { type RenderOptions, render } from './render.ts';
+import { render } from './render.ts';
+import type { RenderOptions } from './render-options.ts';
 
 const options: RenderOptions = {
   chassis: [],

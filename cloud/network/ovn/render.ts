@@ -1,7 +1,6 @@
 /** Renders the model as OVN rows. The same model always gives the same rows. */
 
 import { renderBalancers } from '../balancing/render-balancers.ts';
-import type { Selections } from '../balancing/selection.ts';
 import { renderFirewalls } from '../firewalls/render-firewalls.ts';
 import { renderBackplanes } from '../functions/backplane.ts';
 import { renderSourceGuards } from '../tenancy/render-source-guards.ts';
@@ -9,23 +8,9 @@ import { Tenancy } from '../tenancy/tenancy.ts';
 import { Desired } from './desired.ts';
 import type { Model } from './model.ts';
 import { renderGroups } from './render-groups.ts';
+import type { RenderOptions } from './render-options.ts';
 import { renderRouters } from './render-routers.ts';
 import { renderSwitches } from './render-switches.ts';
-
-export interface Chassis {
-  readonly name: string;
-  readonly hostname: string;
-  readonly physical: readonly string[];
-}
-
-export interface RenderOptions {
-  readonly chassis: readonly Chassis[];
-  readonly distributesFloatingIps?: boolean;
-  readonly selections?: Selections;
-  readonly dhcpLeaseS: number;
-  readonly dnsDomain: string;
-  readonly dnsServers: readonly string[];
-}
 
 export function render(model: Model, options: RenderOptions): Desired {
   const desired = new Desired();

@@ -1,10 +1,9 @@
 /** Finds a router's ports, and the router that connects a subnet to an external network. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { isRouterPort } from '../firewalls/scopes.ts';
 import type { FloatingIp, Port } from '../model/documents.ts';
 import { readStandings } from '../tenancy/standing.ts';
-import { holdsGateway } from '../tenancy/tenancy.ts';
+import { holdsGateway, isRouterPort } from '../tenancy/tenancy.ts';
 
 /** Any project can put a router's ID into the `device_id` of an ordinary port. */
 export const portsOfRouter = async (core: NetworkCore, tx: Tx, id: string): Promise<Port[]> =>

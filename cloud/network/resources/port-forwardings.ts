@@ -9,7 +9,8 @@ import {
   required,
   standardFields,
 } from '../model/attributes.ts';
-import type { Document, FloatingIp, PortForwarding } from '../model/documents.ts';
+import type { Document } from '../model/document.ts';
+import type { FloatingIp, PortForwarding } from '../model/documents.ts';
 import { integerIn, ip, name, oneOf, orNull, text, uuid } from '../model/readers.ts';
 import type { Params, Resource, View, WriteContext } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';

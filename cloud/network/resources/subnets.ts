@@ -7,7 +7,7 @@ import { allocatePrefix } from '../addresses/subnet-pools.ts';
 import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
-import { functionOwner } from '../functions/declarations.ts';
+import { functionOwner } from '../functions/interface.ts';
 import {
   createOnly,
   type Input,
@@ -17,7 +17,8 @@ import {
   required,
   standardFields,
 } from '../model/attributes.ts';
-import type { Network, Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Network } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
 import {
   cidr,

@@ -1,6 +1,6 @@
 /** The stored resources of tap-as-a-service, and the alerts of detectors. */
 import type { Detection, DetectorSpec, Sources } from '../host/functions/taps/shapes.ts';
-import type { Document } from '../model/documents.ts';
+import type { Document } from '../model/document.ts';
 
 /** Kinds of network function that take a `DetectorSpec` and report each `Detection`. */
 export const detectors = ['suricata'] as const;

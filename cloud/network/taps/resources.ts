@@ -5,7 +5,7 @@ import { fail, invalid, notImplemented } from '../failures.ts';
 import { directions, severities, signatureProtocols } from '../host/functions/taps/shapes.ts';
 import { createOnly, mutable, readOnly, required, standardFields } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
-import type { Document } from '../model/documents.ts';
+import type { Document } from '../model/document.ts';
 import { notFound } from '../model/not-found.ts';
 import {
   flag,

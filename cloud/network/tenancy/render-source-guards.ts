@@ -13,12 +13,13 @@
  * address but those of its neighbors.
  */
 import { versionOf } from '../addresses/ip.ts';
-import { isRouterPort } from '../firewalls/scopes.ts';
-import type { HostRoute, Port, Subnet } from '../model/documents.ts';
+import type { HostRoute, Subnet } from '../model/document.ts';
+import type { Port } from '../model/documents.ts';
 import type { Desired } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
 import { allowPriority, dropPriority, groupName } from '../ovn/render-groups.ts';
 import type { Tenancy } from './tenancy.ts';
+import { isRouterPort } from './tenancy.ts';
 
 /** A route on a network. `mac` is its router's, unless it speaks for the whole network. */
 interface Consent extends HostRoute {

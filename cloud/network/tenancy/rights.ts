@@ -4,7 +4,8 @@ import { containsIp } from '../balancing/topology.ts';
 import type { Actor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';
-import type { Port, Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Port } from '../model/documents.ts';
 import type { Db } from '../model/store.ts';
 import { readStandings, rightsOf, type Standing } from './standing.ts';
 

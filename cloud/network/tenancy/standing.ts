@@ -1,6 +1,7 @@
 /** A project's standing on a subnet, from which all its rights there follow. */
 import type { NetworkCore } from '../core.ts';
-import type { Network, RbacPolicy, Subnet } from '../model/documents.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Network, RbacPolicy } from '../model/documents.ts';
 import type { Db } from '../model/store.ts';
 
 /** `named`: shared with this project by name. `shared`: shared with all projects. */

@@ -1,8 +1,11 @@
 /** Whose each port of a model is, and whether the owner of its network trusts it. */
-import { isRouterPort } from '../firewalls/scopes.ts';
-import { functionOwner } from '../functions/declarations.ts';
-import type { Port, Subnet } from '../model/documents.ts';
+import { functionOwner } from '../functions/interface.ts';
+import type { Subnet } from '../model/document.ts';
+import type { Port } from '../model/documents.ts';
 import type { Model } from '../ovn/model.ts';
+
+export const isRouterPort = ({ device_owner: owner = '' }: Partial<Port>): boolean =>
+  owner.startsWith('network:router');
 
 export class Tenancy {
   private readonly model: Model;

@@ -1,8 +1,10 @@
 /** A server's deployments at the metadata address, in the format of OpenStack's agents. */
 import type { StackCore } from '../core.ts';
 import { configView } from '../resource-runtime/configs.ts';
-import { openResource, type ResourceRecord } from '../resource-runtime/state.ts';
-import { at, isMap, type ValueMap } from '../template/value.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { openResource } from '../resource-runtime/state.ts';
+import { at, isMap } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { collectConfig, metadataAddress } from './address.ts';
 import { withSignalUrl } from './inputs.ts';
 import { configsOfServer } from './rows.ts';

@@ -1,5 +1,6 @@
 /** Derives a server's config from the declared inputs, their values and the signal inputs. */
-import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { Config } from '../types/type.ts';
 
 export interface DeploymentContext {

@@ -5,7 +5,7 @@ import type { Db, StackCore, Tx } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import { limitExceeded } from '../template/meter.ts';
-import type { ValueMap } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 
 export interface DeploymentContent {
   readonly inputs: ValueMap;

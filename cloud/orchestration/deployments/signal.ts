@@ -2,7 +2,8 @@
 import type { StackCore, Tx } from '../core.ts';
 import { findConfig, openConfig } from '../resource-runtime/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
-import { at, isMap, mapsIn, textOf, type Value } from '../template/value.ts';
+import { at, isMap, mapsIn, textOf } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { encryptDeployment, openDeployment } from './rows.ts';
 
 const always = ['deploy_stdout', 'deploy_stderr', 'deploy_status_code'];

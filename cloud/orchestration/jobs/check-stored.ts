@@ -1,14 +1,16 @@
 /** The job that reports why today's rules would refuse a stored stack or change its values. */
 import { isFailure } from '#common';
+import type { Content } from '../core.ts';
 import { checkTemplates } from '../stack-model/check-content.ts';
-import { type Content, definitionOf } from '../stack-model/content.ts';
+import { definitionOf } from '../stack-model/content.ts';
 import type { StackRow } from '../tables.ts';
 import { checkEnvironment } from '../template/checks/check-environment.ts';
 import { evaluateIn, type StackDefinition, unknownResources } from '../template/definition.ts';
 import { editionOf, newestEdition } from '../template/edition.ts';
 import { UnknownValue } from '../template/language.ts';
 import { isLimit, type Path, pathText } from '../template/problem.ts';
-import { at, isEqual, isMap, type Value } from '../template/value.ts';
+import { at, isEqual, isMap } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import type { Job } from './job.ts';
 
 interface Stored {

@@ -1,7 +1,8 @@
 /** Jobs that read templates: a stack's definition, nested interfaces and an error's line. */
 
+import type { Content } from '../core.ts';
 import { type Interfaces, interfacesOf } from '../resource-runtime/types.ts';
-import { type Content, definitionOf, type StackIdentity } from '../stack-model/content.ts';
+import { definitionOf, type StackIdentity } from '../stack-model/content.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import type { Edition } from '../template/edition.ts';
 import { spendOn } from '../template/meter.ts';

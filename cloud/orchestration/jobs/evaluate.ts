@@ -19,7 +19,8 @@ import {
 import { functionIn } from '../template/language.ts';
 import { spend, spendOn } from '../template/meter.ts';
 import { isLimit, type Path } from '../template/problem.ts';
-import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { languageNamed } from '../template/versions.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Schema } from '../types/schema.ts';

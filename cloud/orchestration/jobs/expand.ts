@@ -1,13 +1,10 @@
 /** Expands nested stacks as far as they are known, to count and preview resources. Pure. */
+
+import type { Content } from '../core.ts';
 import { dependentsOf } from '../plan/order.ts';
 import { type KnownProperties, knownPropertiesOf } from '../resource-runtime/properties.ts';
 import { typeOf } from '../resource-runtime/types.ts';
-import {
-  type Content,
-  definitionOf,
-  nestedContent,
-  type StackIdentity,
-} from '../stack-model/content.ts';
+import { definitionOf, nestedContent, type StackIdentity } from '../stack-model/content.ts';
 import {
   type ResourceDefinition,
   type ResourceScope,
@@ -17,7 +14,8 @@ import {
 import { spendOn } from '../template/meter.ts';
 import { unlessInvalid } from '../template/problem.ts';
 import { readInterface } from '../template/template.ts';
-import { at, type Value, type ValueMap } from '../template/value.ts';
+import { at } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { NestedStack, ResourceType } from '../types/type.ts';
 
 export interface ExpansionLimits {

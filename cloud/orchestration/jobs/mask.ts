@@ -1,26 +1,18 @@
 /** Jobs that find the values of hidden parameters, and mask secrets. */
-import type { Content } from '../stack-model/content.ts';
+import type { Content, HiddenParameters } from '../core.ts';
 import { type Masking, maskerOf, textsIn } from '../template/mask.ts';
 import { spendOn, spendScan } from '../template/meter.ts';
 import { converted, type Parameter } from '../template/parameters.ts';
 import { unlessInvalid } from '../template/problem.ts';
 import { readInterface } from '../template/template.ts';
-import { at, type Value } from '../template/value.ts';
+import { at } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import type { Job } from './job.ts';
 
 export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
   name: 'mask',
   run: ({ value, ...masking }) => maskerOf(masking)(value),
 };
-
-export interface HiddenParameters {
-  readonly names: readonly string[];
-  readonly texts: readonly string[];
-  /** Whether a template has a function that can make a secret unrecognizable. */
-  readonly transforms: boolean;
-  /** Whether a template may read a key manager payload, which the stack cannot mask. */
-  readonly readsPayloads: boolean;
-}
 
 type Source = Pick<Content, 'template' | 'environment' | 'files'>;
 

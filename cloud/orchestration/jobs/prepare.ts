@@ -1,10 +1,13 @@
 /** The job that builds and validates a stack's content and definition from a request. */
+
+import type { Content } from '../core.ts';
 import { adoptedFrom, refuseUnadoptable } from '../stack-model/adopt.ts';
-import { type Content, definitionOf, type StackIdentity } from '../stack-model/content.ts';
+import { definitionOf, type StackIdentity } from '../stack-model/content.ts';
 import type { StackRequest } from '../stack-model/request.ts';
 import { parseJson } from '../template/json.ts';
 import { spendOn } from '../template/meter.ts';
-import { isMap, type Value } from '../template/value.ts';
+import { isMap } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { type ParsedStack, parsedStackOf } from './define.ts';
 import { type Expansion, type ExpansionLimits, expand } from './expand.ts';
 import type { Job } from './job.ts';

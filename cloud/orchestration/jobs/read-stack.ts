@@ -1,8 +1,8 @@
 /** Runs the jobs that read stacks from requests and from the database. */
-import type { StackCore } from '../core.ts';
+import type { Content, StackCore } from '../core.ts';
 import { resourcesAllowed } from '../resource-runtime/tree-size.ts';
 import { cacheInterfaces, uncachedTypes } from '../resource-runtime/types.ts';
-import type { Content, StackIdentity } from '../stack-model/content.ts';
+import type { StackIdentity } from '../stack-model/content.ts';
 import type { StackRequest } from '../stack-model/request.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { isLimit, pathWithoutLine, withErrorLine } from '../template/problem.ts';

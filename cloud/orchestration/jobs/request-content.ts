@@ -1,8 +1,8 @@
 /** Builds a stack's template, files and environment from a request. */
 
 import { isFailure, suggest } from '#common';
+import type { Content } from '../core.ts';
 import { checkTemplates, isSameDocument, isTemplateText } from '../stack-model/check-content.ts';
-import type { Content } from '../stack-model/content.ts';
 import { visitTemplates } from '../stack-model/nested-templates.ts';
 import type { StackRequest } from '../stack-model/request.ts';
 import { checkEnvironment } from '../template/checks/check-environment.ts';
@@ -20,8 +20,9 @@ import { spend, spendOn } from '../template/meter.ts';
 import type { ParameterType } from '../template/parameters.ts';
 import { badRequest, inFile, problem } from '../template/problem.ts';
 import { readTemplate } from '../template/template.ts';
-import { isEqual, type Value, type ValueMap } from '../template/value.ts';
+import { isEqual } from '../template/value.ts';
 import { ValueSet } from '../template/value-set.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 
 type Files = Content['files'];
 

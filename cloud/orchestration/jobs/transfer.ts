@@ -1,6 +1,6 @@
 /** Passes values to threads. A clone would make a `Numeral` a map, so it goes as a `String`. */
 import { depthMax, tooDeep } from '../template/meter.ts';
-import { Numeral } from '../template/value.ts';
+import { Numeral } from '../template/value-types.ts';
 
 export const packed = <T>(data: T): T =>
   converted(data, (one) => (one instanceof Numeral ? Object(one.text) : undefined));

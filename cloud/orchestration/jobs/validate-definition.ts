@@ -1,5 +1,6 @@
 /** Validates a stack's types and known properties before anything is created. Pure. */
 
+import type { Content } from '../core.ts';
 import { lookupValues, namesIn } from '../resource-runtime/lookups.ts';
 import {
   type KnownProperties,
@@ -7,7 +8,6 @@ import {
   propertiesPath,
 } from '../resource-runtime/properties.ts';
 import { typeOf } from '../resource-runtime/types.ts';
-import type { Content } from '../stack-model/content.ts';
 import { spendOnNamedResources } from '../stack-model/named-resources.ts';
 import {
   evaluateIn,
@@ -19,7 +19,8 @@ import {
 import { UnknownValue } from '../template/language.ts';
 import { spend } from '../template/meter.ts';
 import { type Path, problem, withErrorPath, withTypingHint } from '../template/problem.ts';
-import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { at, isMap, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { type Lookup, readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 

@@ -1,7 +1,7 @@
 /** The jobs of `template validate` and `resource type list`. */
 
+import type { Content } from '../core.ts';
 import { typeOf } from '../resource-runtime/types.ts';
-import type { Content } from '../stack-model/content.ts';
 import type { StackRequest } from '../stack-model/request.ts';
 import { type Environment, typeFor } from '../template/environment.ts';
 import { knownValuesOf } from '../template/known.ts';
@@ -10,7 +10,8 @@ import type { Parameter } from '../template/parameters.ts';
 import { startingWith } from '../template/patterns.ts';
 import { problem } from '../template/problem.ts';
 import { readTemplate } from '../template/template.ts';
-import { at, isMap, type Value } from '../template/value.ts';
+import { at, isMap } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Job } from './job.ts';
 import { contentFrom } from './request-content.ts';

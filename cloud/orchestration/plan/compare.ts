@@ -1,5 +1,6 @@
 /** Classifies a change of properties as no change, an update in place or a replacement. */
-import { at, isEqual, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { ResourceType } from '../types/type.ts';
 
 export interface PropertyChange {

@@ -1,7 +1,8 @@
 /** Decides how a revision changes an existing resource. Plans and updates share this rule. */
 
-import type { ResourceRecord } from '../resource-runtime/state.ts';
-import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { at, isEqual, isList, isMap, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Configs, ResourceType } from '../types/type.ts';
 import { type Comparison, compare, type PropertyChange } from './compare.ts';

@@ -2,8 +2,9 @@
 
 import type { ResourceDefinition } from '../template/definition.ts';
 import { spend } from '../template/meter.ts';
-import { at, isList, isMap, type Value } from '../template/value.ts';
+import { at, isList, isMap } from '../template/value.ts';
 import { ValueSet } from '../template/value-set.ts';
+import type { Value } from '../template/value-types.ts';
 import { dependentsOf } from './order.ts';
 
 type Definitions = ReadonlyMap<string, ResourceDefinition>;

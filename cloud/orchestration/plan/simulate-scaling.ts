@@ -5,7 +5,8 @@
  * assumed to serve as soon as it is created.
  */
 import { badRequest } from '../failures.ts';
-import { at, textOf, type ValueMap } from '../template/value.ts';
+import { at, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import {
   adjustedSize,
   affordableSize,

@@ -5,9 +5,10 @@ import type { Db, StackCore, Tx } from '../core.ts';
 import type { ConfigRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import { fullyMasked, mask } from '../template/mask.ts';
-import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { isList, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
+import { timeOf } from '../time-of.ts';
 import type { Config, Configs } from '../types/type.ts';
-import { timeOf } from '../views.ts';
 
 export function configsOf(core: StackCore, projectId: string, id: string): Configs {
   return {

@@ -3,7 +3,8 @@
  * reaches every project, so each request first checks the owner.
  */
 import { Failure } from '#common';
-import { isMap, type ValueMap } from '../template/value.ts';
+import { isMap } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import type { SendRequest, ServiceRequest } from '../types/type.ts';
 
 const ownerFields = [

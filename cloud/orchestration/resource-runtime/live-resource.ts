@@ -1,15 +1,13 @@
 /** Implements `Resource`: service calls, nested stacks and deterministic secrets for types. */
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
-import type { StackCore } from '../core.ts';
+import type { StackContext } from '../core.ts';
 import { metadataAddress } from '../deployments/address.ts';
 import { deploymentsFor } from '../deployments/of-resource.ts';
 import { compute } from '../jobs/compute.ts';
 import type { Job } from '../jobs/job.ts';
-import type { Content } from '../stack-model/content.ts';
 import { templateAt } from '../stack-model/fetch-files.ts';
-import type { StackView } from '../stack-model/view.ts';
-import type { StackRow } from '../tables.ts';
-import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type {
   Configs,
   Deployments,
@@ -24,23 +22,9 @@ import type {
 import { configsOf } from './configs.ts';
 import { callAsAdopted } from './foreign.ts';
 import { sendServiceRequest } from './requests.ts';
+import type { ResourceRecord } from './resource-record.ts';
 import { limitedDelegation, tokenFor } from './rights.ts';
-import { type ResourceRecord, undoOf } from './state.ts';
-import type { StackValues } from './values.ts';
-
-export interface StackContext {
-  readonly core: StackCore;
-  readonly stack: StackRow;
-  readonly content: Content;
-  readonly siblings: readonly ResourceRecord[];
-  /** Set while intrinsic functions are evaluated. Otherwise the resource acts as its author. */
-  readonly evaluation?: Evaluation;
-}
-
-export interface Evaluation {
-  token(): Promise<string>;
-  within(nested: StackView): StackValues;
-}
+import { undoOf } from './state.ts';
 
 export class LiveResource implements Resource {
   readonly id: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ValueMap } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import type { Lookup } from '../types/schema.ts';
 import { Lookups } from './lookups.ts';
 

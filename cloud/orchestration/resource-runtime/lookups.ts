@@ -1,7 +1,8 @@
 /** Resolves the names of other services' resources to ids, with Heat's error messages. */
 import { bestRanked } from '#common/input/only-match';
 import { problem } from '../template/problem.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { Lookup, Property, Schema } from '../types/schema.ts';
 import type { SendRequest, Service } from '../types/type.ts';
 

@@ -1,12 +1,12 @@
 /** The nested stack of a resource. It has the resource's id, which makes creation idempotent. */
 
 import { Failure } from '#common';
+import type { Content, StackContext } from '../core.ts';
 import { isTransientFailure } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
 import { sizeCheckJob } from '../jobs/define.ts';
 import { createStack, type Revision, revise } from '../stack-model/change.ts';
 import {
-  type Content,
   contentOf,
   emptyContent,
   nestedContent,
@@ -16,12 +16,13 @@ import { withFacade } from '../stack-model/facade.ts';
 import { snapshotIdOf } from '../stack-model/snapshots.ts';
 import { findStack, normalizedStackRow, stackRevisionOf, viewOf } from '../stack-model/view.ts';
 import { isLimit } from '../template/problem.ts';
-import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { nestedStackMissing } from '../types/heat/nested-actions.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
-import { removalKey, type StackContext } from './live-resource.ts';
+import { removalKey } from './live-resource.ts';
+import type { ResourceRecord } from './resource-record.ts';
 import { authorOf, commonAuthor } from './rights.ts';
-import type { ResourceRecord } from './state.ts';
 import { StackValues } from './values.ts';
 
 export function nestedStacks(
@@ -35,7 +36,9 @@ export function nestedStacks(
     const nested = await findStack(core, id);
     if (nested === undefined || nested.deleted_at_us !== null) throw nestedStackMissing();
     const view = await viewOf(core, nested);
-    return { view, values: evaluation?.within(view) ?? new StackValues(view) };
+    const values =
+      evaluation instanceof StackValues ? evaluation.within(view) : new StackValues(view);
+    return { view, values };
   };
   // Cached, because a group needs it for each member.
   let opened: ReturnType<typeof open> | undefined;

@@ -15,7 +15,7 @@ import {
   problem,
   withErrorPath,
 } from '../template/problem.ts';
-import type { Value, ValueMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 

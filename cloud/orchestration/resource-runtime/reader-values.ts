@@ -17,7 +17,7 @@ export class ReaderValues extends StackValues {
     return { resource, type: withoutSecrets(type, this.isOpaque) };
   }
 
-  protected override within(nested: StackView): StackValues {
+  override within(nested: StackView): StackValues {
     return new ReaderValues(nested, this.token, this.isOpaque);
   }
 }

@@ -1,7 +1,8 @@
 /** Sends a resource's requests to other services, and converts their errors to failures. */
 import { Failure, type FailureKind } from '#common';
 import type { ServiceReply, StackCore } from '../core.ts';
-import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { ServiceRequest } from '../types/type.ts';
 
 export interface ServiceCaller {

@@ -6,10 +6,9 @@
  *   user only if the author's delegation has ended.
  */
 import { Failure } from '#common';
-import type { Delegations, StackCore } from '../core.ts';
-import type { Content } from '../stack-model/content.ts';
+import type { Content, Delegations, StackCore } from '../core.ts';
 import type { StackRow } from '../tables.ts';
-import type { ResourceRecord } from './state.ts';
+import type { ResourceRecord } from './resource-record.ts';
 
 type Core = Pick<StackCore, 'delegations'>;
 

@@ -1,10 +1,10 @@
 /** Collects a stack's secrets. Values pass between nested stacks, so it covers the whole tree. */
 
 import { findRow } from '#core/state';
-import type { StackCore } from '../core.ts';
+import type { Content, HiddenParameters, StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';
-import { type HiddenParameters, hiddenJob } from '../jobs/mask.ts';
-import { type Content, openContent } from '../stack-model/content.ts';
+import { hiddenJob } from '../jobs/mask.ts';
+import { openContent } from '../stack-model/content.ts';
 import { findStack } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import { type Masking, textsIn } from '../template/mask.ts';

@@ -8,12 +8,13 @@ import type { ResourceDefinition } from '../template/definition.ts';
 import { select } from '../template/functions/lookup.ts';
 import { UnknownValue } from '../template/language.ts';
 import { isLimit, type Path, problem } from '../template/problem.ts';
-import { isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { isList, isMap, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { ResourceType } from '../types/type.ts';
 import { LiveResource } from './live-resource.ts';
+import type { ResourceRecord } from './resource-record.ts';
 import { authorOf, tokenFor } from './rights.ts';
-import type { ResourceRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
 export interface TypedResource {
@@ -23,7 +24,7 @@ export interface TypedResource {
 
 export class StackValues {
   protected readonly view: StackView;
-  protected readonly token: () => Promise<string>;
+  readonly token: () => Promise<string>;
   private readonly current: ReadonlyMap<string, ResourceRecord>;
   private readonly attributes = new Map<string, Promise<Value>>();
   private readonly lives = new Map<string, TypedResource>();
@@ -102,7 +103,7 @@ export class StackValues {
       stack: this.view.stack,
       siblings: this.view.records,
       content: this.view.content,
-      evaluation: { token: this.token, within: (nested: StackView) => this.within(nested) },
+      evaluation: this,
     };
     const properties = record.state.applied ?? record.state.wanted;
     const type = typeOf(
@@ -112,7 +113,7 @@ export class StackValues {
     return { type, resource: new LiveResource(record, around, properties) };
   }
 
-  protected within(nested: StackView): StackValues {
+  within(nested: StackView): StackValues {
     return new StackValues(nested, this.token);
   }
 

@@ -14,7 +14,7 @@ import {
 } from '../resource-runtime/configs.ts';
 import { projectOf } from '../stack-model/find.ts';
 import type { ConfigRow } from '../tables.ts';
-import type { Value } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { canSeeSecrets } from './secret-masker.ts';
 
 const Body = Type.Object({

@@ -15,8 +15,8 @@ import { badRequest, notFound } from '../failures.ts';
 import { findConfig } from '../resource-runtime/configs.ts';
 import { projectOf } from '../stack-model/find.ts';
 import type { DeploymentRow } from '../tables.ts';
-import type { ValueMap } from '../template/value.ts';
-import { timeOf } from '../views.ts';
+import type { ValueMap } from '../template/value-types.ts';
+import { timeOf } from '../time-of.ts';
 
 const all = '/software_deployments';
 const one = `${all}/:deployment_id`;

@@ -17,7 +17,8 @@ import {
 } from '../stack-model/request.ts';
 import { validateStack } from '../stack-model/validate.ts';
 import type { StackRow } from '../tables.ts';
-import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { isList, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { stackDetail } from '../views.ts';
 
 export const previewRoute = (core: StackCore): Route<StackCaller> =>

@@ -5,12 +5,11 @@
  * in parameters, the environment and a nested stack's template.
  */
 import { callerOf, type Request } from '../caller.ts';
-import type { StackCore } from '../core.ts';
+import type { Content, StackCore } from '../core.ts';
 import { ReaderValues } from '../resource-runtime/reader-values.ts';
 import { type Secrets, secretsOf } from '../resource-runtime/secrets.ts';
 import { StackValues } from '../resource-runtime/values.ts';
 import { readingToken } from '../stack-model/authors.ts';
-import type { Content } from '../stack-model/content.ts';
 import { projectOf } from '../stack-model/find.ts';
 import { masked, maskedFields } from '../stack-model/masked.ts';
 import type { StackRevision, StackView } from '../stack-model/view.ts';
@@ -18,7 +17,7 @@ import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import type { Environment } from '../template/environment.ts';
 import { fullyMasked, mask } from '../template/mask.ts';
-import type { Value, ValueMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { environmentView, stackDetail } from '../views.ts';
 
 /** An export contains every secret, so masking is pointless for callers who may export. */

@@ -23,7 +23,8 @@ import {
 import { statusOf } from '../stack-model/status.ts';
 import { findStack } from '../stack-model/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
-import { accepted, timeOf } from '../views.ts';
+import { timeOf } from '../time-of.ts';
+import { accepted } from '../views.ts';
 import { SecretMasker } from './secret-masker.ts';
 import { reviseFor } from './stack.ts';
 

@@ -17,12 +17,8 @@ import { badRequest, notFound, stackFailure } from '../failures.ts';
 import { chargeResponse } from '../jobs/compute.ts';
 import { currentOf, dependentsOf } from '../plan/order.ts';
 import { configForReader } from '../resource-runtime/configs.ts';
-import {
-  encryptedRow,
-  openResource,
-  type ResourceRecord,
-  withChange,
-} from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { encryptedRow, openResource, withChange } from '../resource-runtime/state.ts';
 import { allAttributesOf, type StackValues } from '../resource-runtime/values.ts';
 import { findSignalTarget, signalUrls } from '../signals/caller.ts';
 import { deliverSignal } from '../signals/deliver.ts';
@@ -32,7 +28,8 @@ import { viewFor } from '../stack-model/find.ts';
 import { statusOf } from '../stack-model/status.ts';
 import { findStack, type StackView, viewOf } from '../stack-model/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
-import { isMap, type Value, type ValueMap } from '../template/value.ts';
+import { isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { pendingResourceView, resourceView } from '../views.ts';
 import { refuseMisspeltFilters } from './query.ts';
 import { canSeeSecrets, SecretMasker } from './secret-masker.ts';

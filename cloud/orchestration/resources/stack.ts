@@ -9,13 +9,13 @@ import {
   route,
   type StackCaller,
 } from '../caller.ts';
-import type { StackCore, Tx } from '../core.ts';
+import type { Content, StackCore, Tx } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { authorOf, tokenFor } from '../resource-runtime/rights.ts';
 import { jointAuthor, keepsContent } from '../stack-model/authors.ts';
 import { type Revision, revise } from '../stack-model/change.ts';
-import { type Content, contentOf, emptyContent } from '../stack-model/content.ts';
+import { contentOf, emptyContent } from '../stack-model/content.ts';
 import { withFetchedFiles } from '../stack-model/fetch-files.ts';
 import { liveStackOf, stackOf, stackRevisionFor, viewFor } from '../stack-model/find.ts';
 import { dataLossView } from '../stack-model/losses.ts';

@@ -4,7 +4,7 @@ import { findRow } from '#core/state';
 import type { StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { LiveResource, signalPrefix } from '../resource-runtime/live-resource.ts';
-import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { findStack, type StackView, viewOf } from '../stack-model/view.ts';
 
 export interface SignalTarget {

@@ -5,15 +5,11 @@ import type { StackCore } from '../core.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { notFound, stackFailure } from '../failures.ts';
 import { refuseDeep } from '../jobs/transfer.ts';
-import {
-  encryptedRow,
-  openResource,
-  type ResourceRecord,
-  withChange,
-} from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { encryptedRow, openResource, withChange } from '../resource-runtime/state.ts';
 import { typeOf } from '../resource-runtime/types.ts';
 import { limitExceeded } from '../template/meter.ts';
-import type { Value } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import type { SignalTarget } from './caller.ts';
 import { recordSignal } from './record-signal.ts';
 import { scaleBy } from './scale.ts';

@@ -7,7 +7,7 @@ import { findDeployment } from '../deployments/rows.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { badRequest, notFound, stackFailure } from '../failures.ts';
 import { signalPrefix } from '../resource-runtime/live-resource.ts';
-import type { Value } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { findSignalTarget } from './caller.ts';
 import { deliverSignal } from './deliver.ts';
 import { recordSignal } from './record-signal.ts';

@@ -3,16 +3,13 @@
 import { findRow } from '#core/state';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
-import {
-  encryptedRow,
-  openResource,
-  type ResourceRecord,
-  withChange,
-} from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { encryptedRow, openResource, withChange } from '../resource-runtime/state.ts';
 import { wakeStack } from '../stack-model/change.ts';
 import { ofResource, writeEvents } from '../stack-model/events.ts';
 import { hookNames } from '../template/environment.ts';
-import { at, textOf, type Value } from '../template/value.ts';
+import { at, textOf } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { displayedStatus, hookKey, hookOf } from '../workflows/hooks.ts';
 
 export async function clearHook(

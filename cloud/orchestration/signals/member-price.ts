@@ -1,6 +1,6 @@
 /** The average hourly price of a scaling group's current members. */
 import type { StackCore } from '../core.ts';
-import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import type { StackView } from '../stack-model/view.ts';
 import type { ResourceRow } from '../tables.ts';
 import { at } from '../template/value.ts';

@@ -4,13 +4,9 @@ import { isInFuture } from '#common';
 import { findRow, updateRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { authorOf, authorOfApplied, commonAuthor } from '../resource-runtime/rights.ts';
-import {
-  encryptedRow,
-  openResource,
-  type ResourceRecord,
-  withChange,
-} from '../resource-runtime/state.ts';
+import { encryptedRow, openResource, withChange } from '../resource-runtime/state.ts';
 import { rootOf, treeSizeOf } from '../resource-runtime/tree-size.ts';
 import { rootAuthor } from '../stack-model/authors.ts';
 import { revise } from '../stack-model/change.ts';
@@ -18,7 +14,8 @@ import { nestedContent } from '../stack-model/content.ts';
 import { statusOf } from '../stack-model/status.ts';
 import { findStack, normalizedStackRow, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
-import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { resourceTypes } from '../types/all.ts';
 import {
   adjustedSize,

@@ -1,15 +1,16 @@
 /** Stack adoption, from the output of `stack abandon` or `stack export` in any cloud. */
 
+import type { Content } from '../core.ts';
 import { contentFrom } from '../jobs/request-content.ts';
 import { typeOf } from '../resource-runtime/types.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { mergeEnvironments, readEnvironment } from '../template/environment.ts';
 import { spendOn } from '../template/meter.ts';
 import { badRequest, problem, withErrorPath } from '../template/problem.ts';
-import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { parseYaml } from '../template/yaml.ts';
 import type { ResourceType } from '../types/type.ts';
-import type { Content } from './content.ts';
 import type { StackRequest } from './request.ts';
 
 /** The request's own fields override the adoption data. */

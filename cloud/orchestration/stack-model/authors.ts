@@ -1,6 +1,6 @@
 /** Determines a revision's author. Only a full update gets all of its caller's roles. */
 import type { StackCaller } from '../caller.ts';
-import type { StackCore, Tx } from '../core.ts';
+import type { Content, StackCore, Tx } from '../core.ts';
 import {
   authorOf,
   hasEnded,
@@ -10,7 +10,7 @@ import {
   userOf,
 } from '../resource-runtime/rights.ts';
 import type { StackRow } from '../tables.ts';
-import { type Content, contentOf, persistentContent } from './content.ts';
+import { contentOf, persistentContent } from './content.ts';
 import type { StackRequest } from './request.ts';
 import { findStack, type StackRevision, stackRevisionOf } from './view.ts';
 

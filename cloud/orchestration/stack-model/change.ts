@@ -1,16 +1,10 @@
 /** Starts a change of a stack: writes a revision, and starts or wakes its operation. */
 import type { Operations } from '#core/operations';
 import { findRow, insertRows, updateRows } from '#core/state';
-import type { StackCore, Tx } from '../core.ts';
+import type { Content, StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
-import {
-  type Content,
-  contentOf,
-  emptyContent,
-  encryptContent,
-  persistentContent,
-} from './content.ts';
+import { contentOf, emptyContent, encryptContent, persistentContent } from './content.ts';
 import { ofStack, writeEvents } from './events.ts';
 import { endSnapshot } from './snapshots.ts';
 import { reasonOf } from './status.ts';

@@ -1,14 +1,15 @@
 /** Validates the templates of a request, and compares them with the stored ones. */
 
+import type { Content } from '../core.ts';
 import { checkTemplate } from '../template/checks/check-template.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { typeFor } from '../template/environment.ts';
 import { problem, unlessInvalid, withErrorLine, withErrorPath } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
-import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { parseYaml } from '../template/yaml.ts';
 import { resourceTypes } from '../types/all.ts';
-import type { Content } from './content.ts';
 import { refuseUnknownConstraints } from './named-resources.ts';
 import { visitTemplates } from './nested-templates.ts';
 

@@ -1,48 +1,17 @@
 /** The content of a revision: the template, environment and files that the user sent. */
 
 import { createHash } from 'node:crypto';
-import type { Cipher, Db, StackCore, Tx } from '../core.ts';
+import type { Cipher, Content, Db, StackCore, Tx } from '../core.ts';
 import { withImplicitDependencies } from '../plan/implicit.ts';
 import type { StackRow } from '../tables.ts';
 import { defineStack, type StackDefinition } from '../template/definition.ts';
 import { editionOf } from '../template/edition.ts';
-import { type Environment, nestedRegistry } from '../template/environment.ts';
+import { nestedRegistry } from '../template/environment.ts';
 import { parseJson } from '../template/json.ts';
 import { readTemplate } from '../template/template.ts';
-import { at, isMap, jsonOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap, jsonOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import type { NestedStack } from '../types/type.ts';
-
-export interface Content {
-  /** Source text, or an already parsed document. */
-  readonly template: Value;
-  readonly environment: Environment;
-  readonly files: Readonly<Record<string, string>>;
-  /** The author's delegation. Earlier releases stored none, so use `authorOf`. */
-  readonly author?: string;
-  /** For a nested stack whose template uses `resource_facade`. */
-  readonly facade?: ValueMap;
-  /** For a restore: the snapshot data of each resource, by name. */
-  readonly restore?: ValueMap;
-  /** For an adoption: the adoption data of each resource, by name. */
-  readonly adopt?: ValueMap;
-  /** For a nested stack in a snapshot: the root's snapshot, and this stack's path in it. */
-  readonly snapshot?: { readonly id: string; readonly path: string };
-  /** For a nested stack: the parent's revision that requested a suspension, check or the like. */
-  readonly visit?: number;
-  /** For an update: whether each resource is inspected first, and its drift repaired. */
-  readonly converge?: boolean;
-  /** For a rollback of this stack or an ancestor: the start of the change that it undoes. */
-  readonly rollback?: { readonly sinceUs: number };
-  /**
-   * For a nested stack: it keeps replaced resources until its parent commits. With `while-room`, a
-   * rolling update may delete them earlier if it runs out of capacity.
-   */
-  readonly defers?: 'always' | 'while-room';
-  /** For a nested stack: this revision only deletes what earlier ones have left. */
-  readonly isCleanup?: true;
-  /** For the deletion of a nested stack: an update requested it, not a user. */
-  readonly isAutomatic?: true;
-}
 
 export function persistentContent({
   template,

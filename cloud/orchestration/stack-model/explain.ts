@@ -2,7 +2,7 @@
 
 import type { StackCore } from '../core.ts';
 import { currentOf, obsoleteResources } from '../plan/order.ts';
-import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { reasonOf, statusOf } from './status.ts';
 import { findStack, type StackView, viewOf } from './view.ts';
 

@@ -1,11 +1,10 @@
 /** The values that `resource_facade` gives a nested template about its parent resource. */
-import type { StackCore } from '../core.ts';
-import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { Content, StackCore } from '../core.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { StackValues } from '../resource-runtime/values.ts';
 import type { StackRow } from '../tables.ts';
 import { editionOf } from '../template/edition.ts';
 import { textOf } from '../template/value.ts';
-import type { Content } from './content.ts';
 import { viewOf } from './view.ts';
 
 /** Added only if the template uses it, so that a metadata change updates no other nested stack. */

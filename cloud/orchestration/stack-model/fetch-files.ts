@@ -1,10 +1,9 @@
 /** Fetches the templates and files that a request names by URL or container. */
 
 import { decodeText, isFailure, messageOf } from '#common';
-import type { SourceReader } from '#core/api';
 import { sourceOfBody } from '#core/api';
 import { callerOf, type Request } from '../caller.ts';
-import type { StackCore } from '../core.ts';
+import type { StackCore, TemplateReader, TemplateStore } from '../core.ts';
 import { badRequest } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
 import { exactNumbersJob } from '../jobs/prepare.ts';
@@ -15,20 +14,6 @@ import { refuseMistypedFields, type StackRequest } from './request.ts';
 
 /** The same limit as for a request body. */
 const filesBytesMax = 2 * 2 ** 20;
-
-export interface TemplateReader extends SourceReader {
-  readonly projectId: string;
-}
-
-export interface TemplateStore {
-  /** Undefined for a URL that is not allowed. */
-  read(url: string, reader: TemplateReader, bytesMax: number): Promise<Uint8Array | undefined>;
-  readAll(
-    container: string,
-    reader: TemplateReader,
-    bytesMax: number,
-  ): Promise<Readonly<Record<string, Uint8Array>>>;
-}
 
 /** Adds the fetched template and files to the request. Those that it sends take precedence. */
 export async function withFetchedFiles(

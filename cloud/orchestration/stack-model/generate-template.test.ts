@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ValueMap } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { templateOf } from './generate-template.ts';
 import { generatedKinds } from './generated-kinds.ts';
 

@@ -3,7 +3,8 @@ import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
 import { resourcesMax } from '../template/definition.ts';
-import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import {
   attachmentOf,
   type GeneratedKind,

@@ -1,5 +1,6 @@
 /** For template generation: how each kind of resource is listed and converted to properties. */
-import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { ServiceRequest } from '../types/type.ts';
 
 /** Maps an id to a `get_resource`, to a portable name, or to itself. */

@@ -1,6 +1,6 @@
 /** The data that a plan would destroy, in a stack and in the stacks nested in it. */
 import { obsoleteResources } from '../plan/order.ts';
-import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { UserDataInfo } from '../types/type.ts';
 import { findStack, type StackView, viewOf } from './view.ts';

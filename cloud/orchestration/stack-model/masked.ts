@@ -1,10 +1,11 @@
 /** Masks a stack's secrets in responses and plans. */
+
+import type { Content } from '../core.ts';
 import { compute, type JobOwner } from '../jobs/compute.ts';
 import { maskJob } from '../jobs/mask.ts';
 import { secretsOf } from '../resource-runtime/secrets.ts';
 import type { Masking } from '../template/mask.ts';
-import type { Value } from '../template/value.ts';
-import type { Content } from './content.ts';
+import type { Value } from '../template/value-types.ts';
 import type { PlannedChange } from './plan.ts';
 import type { StackView } from './view.ts';
 

@@ -1,14 +1,15 @@
 /** Walks a stack's template and all templates that it uses, directly or indirectly. */
 
 import { isFailure } from '#common';
+import type { Content } from '../core.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { editionOf } from '../template/edition.ts';
 import { nestedRegistry, typeFor } from '../template/environment.ts';
 import { spend } from '../template/meter.ts';
 import { inFile, unlessInvalid } from '../template/problem.ts';
 import { readTemplate, type Template } from '../template/template.ts';
-import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
-import type { Content } from './content.ts';
+import { at, isList, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 
 export function visitTemplates(content: Content, visit: (template: Template) => void): void {
   const { files, environment } = content;

@@ -1,20 +1,22 @@
 /** Plans an update: the effect on each resource and its reason, without changing anything. */
 import { isFailure } from '#common';
+import type { Content } from '../core.ts';
 import { readDefinition, withLine } from '../jobs/read-stack.ts';
 import { compare, type PropertyChange } from '../plan/compare.ts';
 import { currentOf } from '../plan/order.ts';
 import { LiveResource } from '../resource-runtime/live-resource.ts';
 import { propertiesPath } from '../resource-runtime/properties.ts';
-import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { withChange } from '../resource-runtime/state.ts';
 import { typeOf } from '../resource-runtime/types.ts';
 import { StackValues } from '../resource-runtime/values.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
 import { UnknownValue } from '../template/language.ts';
 import { isLimit } from '../template/problem.ts';
-import type { Value, ValueMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { ResourceType } from '../types/type.ts';
 import { type Choice, choose } from '../workflows/choose.ts';
-import { type Content, inheritedHashOf, nestedContent, persistentContent } from './content.ts';
+import { inheritedHashOf, nestedContent, persistentContent } from './content.ts';
 import {
   cleanupLosses,
   type DataLoss,

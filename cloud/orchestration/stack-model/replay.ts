@@ -11,7 +11,8 @@ import {
 } from '../plan/simulate-scaling.ts';
 import { priceOf } from '../signals/member-price.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
-import { at, isList, textOf, type ValueMap } from '../template/value.ts';
+import { at, isList, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import {
   autoScalingGroup,
   clampGroupSize,

@@ -5,14 +5,15 @@
  */
 
 import { deleteRows, findRow, insertRows, sortedRows } from '#core/state';
-import type { StackCore, Tx } from '../core.ts';
+import type { Content, StackCore, Tx } from '../core.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
-import { type ResourceRecord, rowIdOf } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { rowIdOf } from '../resource-runtime/state.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
-import { at, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { ServiceRequest } from '../types/type.ts';
-import type { Content } from './content.ts';
 
 export interface SnapshotContent {
   readonly content: Content;

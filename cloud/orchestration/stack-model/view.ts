@@ -1,12 +1,13 @@
 /** Loads a stack's row, the definition of its newest revision, and its resources. */
 
 import { findRow, sortedRows } from '#core/state';
-import type { Db, StackCore, Tx } from '../core.ts';
+import type { Content, Db, StackCore, Tx } from '../core.ts';
 import { loadTemplateTypes, readStoredDefinition } from '../jobs/read-stack.ts';
-import { openResource, type ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { openResource } from '../resource-runtime/state.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
-import { type Content, contentOf, inheritedHashOf } from './content.ts';
+import { contentOf, inheritedHashOf } from './content.ts';
 
 export interface StackView {
   readonly core: StackCore;

@@ -4,7 +4,8 @@ import { jsonMapIn } from './json.ts';
 import type { TemplateFunction } from './language.ts';
 import { spend, spendOn } from './meter.ts';
 import { type Path, problem } from './problem.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
+import { at, isList, isMap, textOf } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 
 export const cfnFormats: Readonly<Record<string, string>> = {
   AWSTemplateFormatVersion: '2010-09-09',

@@ -4,8 +4,9 @@ import type { Edition } from './edition.ts';
 import { spend, spendOn, spendScan } from './meter.ts';
 import { matches } from './patterns.ts';
 import { problem } from './problem.ts';
-import { at, isList, isMap, isScalar, jsonOf, textOf, type Value } from './value.ts';
+import { at, isList, isMap, isScalar, jsonOf, textOf } from './value.ts';
 import { ValueSet } from './value-set.ts';
+import type { Value } from './value-types.ts';
 
 export interface Constraint {
   readonly length?: Bounds;

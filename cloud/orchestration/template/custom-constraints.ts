@@ -5,7 +5,8 @@ import { Cron } from 'croner';
 import { parseJson } from './json.ts';
 import { requireThread, spend } from './meter.ts';
 import { problem } from './problem.ts';
-import { isList, textOf, type Value } from './value.ts';
+import { isList, textOf } from './value.ts';
+import type { Value } from './value-types.ts';
 
 function isCidr(text: string): boolean {
   const [, address = '', length = ''] = /^(.*)\/(\d{1,3})$/.exec(text) ?? [];

@@ -18,7 +18,8 @@ import { limitExceeded, spend } from './meter.ts';
 import { resolveParameters } from './parameters.ts';
 import { type Path, problem, withErrorLine, withErrorPath, withTypingHint } from './problem.ts';
 import { lineIn, type Template } from './template.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
+import { at, isList, isMap, textOf } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 import { languageNamed, languageNameOf } from './versions.ts';
 
 export type DeletionPolicy = 'Delete' | 'Retain' | 'Snapshot';

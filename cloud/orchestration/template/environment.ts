@@ -5,7 +5,8 @@ import { type Edition, newestEdition } from './edition.ts';
 import { fitsGlob } from './glob.ts';
 import { spend, spendOn } from './meter.ts';
 import { problem, withTypingHint } from './problem.ts';
-import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from './value.ts';
+import { at, isEqual, isList, isMap, jsonOf, textOf } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 import { parseYaml } from './yaml.ts';
 
 export interface Environment {

@@ -6,7 +6,7 @@ import { isFailure } from '#common';
 import { defineStack, evaluateIn, unknownResources } from './definition.ts';
 import { noEnvironment } from './environment.ts';
 import { readTemplate } from './template.ts';
-import type { Value } from './value.ts';
+import type { Value } from './value-types.ts';
 import { versions } from './versions.ts';
 
 interface Golden {

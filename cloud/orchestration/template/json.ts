@@ -1,6 +1,7 @@
 /** JSON with Python's numbers: `2.0` stays a float, and a long integer keeps its digits. */
 import { spend } from './meter.ts';
-import { isMap, numberFrom, type Value, type ValueMap } from './value.ts';
+import { isMap, numberFrom } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 
 /** May give false positives. It avoids the slow reviver for most texts. */
 export const mayHaveNumeral = (text: string): boolean =>

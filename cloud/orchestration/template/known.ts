@@ -3,7 +3,8 @@ import { unknownResources } from './definition.ts';
 import type { Environment } from './environment.ts';
 import { evaluate, type Scope, UnknownValue } from './language.ts';
 import type { Template } from './template.ts';
-import { at, type ValueMap } from './value.ts';
+import { at } from './value.ts';
+import type { ValueMap } from './value-types.ts';
 
 /** Omits the values that are not known yet. */
 export function knownValuesOf(

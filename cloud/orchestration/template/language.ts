@@ -3,7 +3,8 @@
 import type { Edition } from './edition.ts';
 import { spend, spendOn } from './meter.ts';
 import { type Path, problem, withErrorPath } from './problem.ts';
-import { isList, isMap, type Value, type ValueMap } from './value.ts';
+import { isList, isMap } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 
 /** What functions can read from their stack. A value not known yet throws `UnknownValue`. */
 export interface Scope {

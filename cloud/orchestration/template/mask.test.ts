@@ -2,7 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { mask, maskerOf } from './mask.ts';
 import { metered } from './meter.ts';
-import { Numeral, textOf, type Value } from './value.ts';
+import { textOf } from './value.ts';
+import { Numeral, type Value } from './value-types.ts';
 
 const masked = (secrets: readonly string[], value: Value, masksCredentials = false) =>
   maskerOf({ secrets, masksCredentials })(value);

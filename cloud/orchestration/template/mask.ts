@@ -6,7 +6,8 @@
  * a message has truncated or a template has indented.
  */
 import { spend, spendOn } from './meter.ts';
-import { isList, isMap, isNumber, jsonOf, textOf, type Value } from './value.ts';
+import { isList, isMap, isNumber, jsonOf, textOf } from './value.ts';
+import type { Value } from './value-types.ts';
 
 export const mask = '******';
 

@@ -6,7 +6,8 @@ import { parseJson } from './json.ts';
 import { spend, spendOn } from './meter.ts';
 import type { ParameterType } from './parameters.ts';
 import { problem } from './problem.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
+import { at, isList, isMap, textOf } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 
 export interface EnvironmentFile {
   readonly name: string;

@@ -5,7 +5,7 @@
  */
 import type { Failure } from '#common';
 import { problem } from './problem.ts';
-import type { Value, ValueMap } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 
 export interface Meter {
   /** Throws when the budget is used up, and again at every later call. */

@@ -8,18 +8,8 @@ import { parseJson, withPlainNumbers } from './json.ts';
 import { mask } from './mask.ts';
 import { spend, spendOn } from './meter.ts';
 import { isLimit, problem, withErrorPath } from './problem.ts';
-import {
-  at,
-  isList,
-  isMap,
-  isNumber,
-  isScalar,
-  jsonOf,
-  numberFrom,
-  textOf,
-  type Value,
-  type ValueMap,
-} from './value.ts';
+import { at, isList, isMap, isNumber, isScalar, jsonOf, numberFrom, textOf } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 
 const types = ['string', 'number', 'comma_delimited_list', 'json', 'boolean'] as const;
 export type ParameterType = (typeof types)[number];

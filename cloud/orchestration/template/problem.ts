@@ -1,6 +1,6 @@
 /** Template errors, with their path and line number. */
 import { Failure, isFailure, messageOf, typingHint } from '#common';
-import type { Value } from './value.ts';
+import type { Value } from './value-types.ts';
 
 export type Path = readonly (string | number)[];
 

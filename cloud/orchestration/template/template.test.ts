@@ -10,7 +10,7 @@ import { defineStack, evaluateIn, type ResourceScope } from './definition.ts';
 import { mergeEnvironments, readEnvironment, typeFor } from './environment.ts';
 import { parameterText } from './parameters.ts';
 import { readTemplate } from './template.ts';
-import { Numeral, type Value } from './value.ts';
+import { Numeral, type Value } from './value-types.ts';
 import { parseYaml } from './yaml.ts';
 
 const define = (text: string, environment: Value = {}, files = {}) =>

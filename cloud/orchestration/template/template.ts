@@ -5,7 +5,8 @@ import { type Edition, newestEdition } from './edition.ts';
 import { perJob, spendOn } from './meter.ts';
 import { type Parameter, readParameters } from './parameters.ts';
 import { isLimit, type Path, problem, withErrorLine, withTypingHint } from './problem.ts';
-import { at, isMap, textOf, type Value, type ValueMap } from './value.ts';
+import { at, isMap, textOf } from './value.ts';
+import type { Value, ValueMap } from './value-types.ts';
 import { cfnVersion, findVersion, type LanguageVersion, versions } from './versions.ts';
 import { parseYaml } from './yaml.ts';
 

@@ -1,6 +1,7 @@
 /** A set of values under `isEqual`, for comparing lists in linear time. */
 import { spend, spendScan } from './meter.ts';
-import { isEqual, isList, isMap, type Value } from './value.ts';
+import { isEqual, isList, isMap } from './value.ts';
+import type { Value } from './value-types.ts';
 
 export class ValueSet {
   private readonly buckets = new Map<string | number, Value[]>();

@@ -1,39 +1,6 @@
 /** Template values, and their conversion to text as in Python, which templates rely on. */
 import { spend } from './meter.ts';
-
-export type Value = null | boolean | number | Numeral | string | readonly Value[] | ValueMap;
-
-export interface ValueMap {
-  readonly [name: string]: Value;
-}
-
-const { rawJSON } = JSON as typeof JSON & { rawJSON(text: string): unknown };
-
-/** A number that JavaScript would misrepresent: a float such as `2.0`, or an integer over 2^53. */
-export class Numeral {
-  /** As Python formats it. */
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-
-  get isFloat(): boolean {
-    return this.text.includes('.');
-  }
-
-  valueOf(): number {
-    return Number(this.text);
-  }
-
-  toString(): string {
-    return this.text;
-  }
-
-  toJSON(): unknown {
-    return rawJSON(this.text);
-  }
-}
+import { Numeral, type Value, type ValueMap } from './value-types.ts';
 
 export const isNumber = (value: unknown): value is number | Numeral =>
   typeof value === 'number' || value instanceof Numeral;

@@ -22,7 +22,8 @@ import { jsonMapIn, repeatsKey } from './json.ts';
 import { toStrictYaml } from './loose-yaml.ts';
 import { perJob, spendOn, spendScan, tooDeep } from './meter.ts';
 import { type Path, problem, withTypingHint } from './problem.ts';
-import { floatOf, integerOf, Numeral, type Value } from './value.ts';
+import { floatOf, integerOf } from './value.ts';
+import { Numeral, type Value } from './value-types.ts';
 import { bindAliases, spendOnTokens } from './yaml-cost.ts';
 
 export interface ParsedText {

@@ -4,7 +4,8 @@ import {
   memoryDelegations,
 } from '../../../core/api/testing/memory-delegations.ts';
 import type { CallService, LoadHistory, ServiceCall, ServiceReply } from '../core.ts';
-import { at, isMap, mapsIn, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap, mapsIn } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 
 export interface MemoryServices {
   readonly call: CallService;

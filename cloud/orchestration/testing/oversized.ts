@@ -1,5 +1,5 @@
 /** Small requests that cause a great deal of work. Each must succeed or hit a limit. */
-import type { Value, ValueMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 
 export interface OversizedRequest {
   readonly method: 'GET' | 'POST';

@@ -1,6 +1,6 @@
 /** Seeded templates that nest functions, YAQL and groups, and ordinary templates of any size. */
 import { seededRandom } from '#common';
-import type { Value, ValueMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import {
   groupOf,
   mapOf,

@@ -1,5 +1,6 @@
 /** Drift detection: compares a resource's properties with what its service reports. */
-import { at, isEqual, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isList, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { Schema } from './schema.ts';
 
 /** The actual values of drifted, updatable properties. `toBody` converts to API fields. */

@@ -1,6 +1,7 @@
 /** Builds resource types whose create, update, delete and show each take one request. */
 import { Failure } from '#common';
-import { at, isEqual, isMap, mapAt, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap, mapAt } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { driftBetween } from './drift.ts';
 import { inPlace, list, map, type Schema, text } from './schema.ts';
 import {

@@ -1,5 +1,6 @@
 /** Flavors, volume types, volume type encryption and subnet pools. */
-import { at, isEqual, isList, isMap, mapAt, textOf, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isList, isMap, mapAt, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { entityType, tags } from './entity.ts';
 import { idOf } from './identity/accounts.ts';
 import {

@@ -3,7 +3,8 @@
  * limits are recorded first. A limit that the stack no longer sets returns to that value, or else
  * to the default. Limits that it never set are left alone.
  */
-import { at, isList, mapIn, textOf, type ValueMap } from '../template/value.ts';
+import { at, isList, mapIn, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { driftBetween } from './drift.ts';
 import { resourceNotFoundFailure } from './entity.ts';
 import { idOf } from './identity/accounts.ts';

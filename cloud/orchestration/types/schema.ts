@@ -3,16 +3,8 @@ import { type Constraint, constrain } from '../template/constraints.ts';
 import { spend, spendOn } from '../template/meter.ts';
 import { asBoolean, asNumber } from '../template/parameters.ts';
 import { type Path, problem, withErrorPath } from '../template/problem.ts';
-import {
-  at,
-  isList,
-  isMap,
-  isScalar,
-  jsonOf,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../template/value.ts';
+import { at, isList, isMap, isScalar, jsonOf, textOf } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 
 export type Lookup =
   | 'nova.flavor'

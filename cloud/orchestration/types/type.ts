@@ -1,6 +1,6 @@
 /** The interface of resource types. Every action must be idempotent, because it may be repeated. */
 import type { Job } from '../jobs/job.ts';
-import type { Value, ValueMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import type { Schema } from './schema.ts';
 
 export type Service =

@@ -8,11 +8,13 @@ import { isForeign } from '../resource-runtime/foreign.ts';
 import { LiveResource } from '../resource-runtime/live-resource.ts';
 import { Lookups, withIds } from '../resource-runtime/lookups.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { authorOf, tokenFor } from '../resource-runtime/rights.ts';
-import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import { withChange } from '../resource-runtime/state.ts';
 import { typeOf } from '../resource-runtime/types.ts';
 import type { StackView } from '../stack-model/view.ts';
-import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap } from '../template/value.ts';
+import type { Value, ValueMap } from '../template/value-types.ts';
 import { stack as stackType } from '../types/heat/stacks.ts';
 import type { Expiry, Progress, ResourceAction, ResourceType } from '../types/type.ts';
 import {

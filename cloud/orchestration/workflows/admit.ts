@@ -5,12 +5,14 @@
  */
 import type { Tx } from '../core.ts';
 import { currentOf } from '../plan/order.ts';
-import { noState, type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { noState, withChange } from '../resource-runtime/state.ts';
 import { rootOf, treeBytesOf, treeSizeOf } from '../resource-runtime/tree-size.ts';
 import type { StackView } from '../stack-model/view.ts';
 import { tooManyResources } from '../template/definition.ts';
 import { limitExceeded } from '../template/meter.ts';
-import { isList, isMap, type Value } from '../template/value.ts';
+import { isList, isMap } from '../template/value.ts';
+import type { Value } from '../template/value-types.ts';
 import { failedRecord } from './act.ts';
 import { type Decision, emptyDecision } from './decision.ts';
 

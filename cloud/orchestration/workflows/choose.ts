@@ -11,7 +11,8 @@ import {
   type UpdateDecision,
 } from '../plan/decide-update.ts';
 import { configsOf } from '../resource-runtime/configs.ts';
-import { isCommitted, type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { isCommitted, withChange } from '../resource-runtime/state.ts';
 import type { StackView } from '../stack-model/view.ts';
 import { at } from '../template/value.ts';
 import { inspectResource } from './inspect.ts';

@@ -11,8 +11,9 @@
 
 import { obsoleteResources, removable, unused } from '../plan/order.ts';
 import { removalKey } from '../resource-runtime/live-resource.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { authorOfApplied } from '../resource-runtime/rights.ts';
-import { type ResourceRecord, undoOf, withChange } from '../resource-runtime/state.ts';
+import { undoOf, withChange } from '../resource-runtime/state.ts';
 import { isAtRest } from '../stack-model/status.ts';
 import { normalizedStackRow, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';

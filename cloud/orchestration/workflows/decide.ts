@@ -13,15 +13,9 @@ import {
 } from '../plan/order.ts';
 import { nameKey, policyKey } from '../resource-runtime/live-resource.ts';
 import { propertiesPath } from '../resource-runtime/properties.ts';
+import type { ResourceRecord, ResourceState } from '../resource-runtime/resource-record.ts';
 import { authorOf, authorOfApplied, hasMoreRoles } from '../resource-runtime/rights.ts';
-import {
-  noState,
-  type ResourceRecord,
-  type ResourceState,
-  recordOf,
-  rowIdOf,
-  withChange,
-} from '../resource-runtime/state.ts';
+import { noState, recordOf, rowIdOf, withChange } from '../resource-runtime/state.ts';
 import { typeOf } from '../resource-runtime/types.ts';
 import { StackValues } from '../resource-runtime/values.ts';
 import { unadoptable } from '../stack-model/adopt.ts';
@@ -30,7 +24,8 @@ import type { StackView } from '../stack-model/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { registryOptionsFor } from '../template/environment.ts';
 import { problem } from '../template/problem.ts';
-import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap, textOf } from '../template/value.ts';
+import type { ValueMap } from '../template/value-types.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 import { passiveActions, returningKey } from './act.ts';

@@ -1,6 +1,6 @@
 /** The result of one convergence pass, which `record.ts` writes. */
 
-import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import type { StackView } from '../stack-model/view.ts';
 import type { ResourceRow, StackRow } from '../tables.ts';
 

@@ -1,6 +1,7 @@
 /** Hooks: a resource pauses before or after an action until the hook is cleared. */
 
-import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { withChange } from '../resource-runtime/state.ts';
 import type { StackView } from '../stack-model/view.ts';
 import { registryOptionsFor } from '../template/environment.ts';
 import { at, isMap, textOf } from '../template/value.ts';

@@ -1,8 +1,9 @@
 /** Reads a resource's current state from its service, before an update decides to keep it. */
 
 import { isFailure } from '#common';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { authorOfApplied } from '../resource-runtime/rights.ts';
-import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import { withChange } from '../resource-runtime/state.ts';
 import type { StackView } from '../stack-model/view.ts';
 import { applyProgress, failedRecord, liveOf, lookupsFor, runAction } from './act.ts';
 

@@ -1,7 +1,8 @@
 /** Masks secrets in failure reasons, which are stored unencrypted and outlive the revision. */
 
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
 import { secretsOf } from '../resource-runtime/secrets.ts';
-import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import { withChange } from '../resource-runtime/state.ts';
 import { masked } from '../stack-model/masked.ts';
 import type { StackView } from '../stack-model/view.ts';
 import { isLimit } from '../template/problem.ts';

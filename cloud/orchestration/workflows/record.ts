@@ -2,7 +2,8 @@
 
 import { deleteRows, findRows, insertRows, updateRows } from '#core/state';
 import type { StackCore, Tx } from '../core.ts';
-import { encryptedRow, type ResourceRecord } from '../resource-runtime/state.ts';
+import type { ResourceRecord } from '../resource-runtime/resource-record.ts';
+import { encryptedRow } from '../resource-runtime/state.ts';
 import { canRollBack, revise, rollbackOf, wakeStack } from '../stack-model/change.ts';
 import { contentOf, persistentContent } from '../stack-model/content.ts';
 import { type NewStackEvent, ofResource, ofStack, writeEvents } from '../stack-model/events.ts';

@@ -5,7 +5,10 @@
  * paused.
  */
 import type { GuestSpec } from '../driver.ts';
-import type { Monitor } from './monitor.ts';
+
+interface Monitor {
+  run(command: string): Promise<unknown>;
+}
 
 const paddingKib = 8;
 /** Without the shortcut a migration starts by blocking QEMU for about 0.7 s per GiB. */

@@ -5,9 +5,9 @@ import type { ComputeCore } from '../../core.ts';
 import { guestDisk, guestPort } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../../tables.ts';
-import type { Change, ChangeResult, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import { dropDisk, ensureDisk, ensurePorts } from '../parts.ts';
+import type { Change, ChangeResult, ChangeStep } from './change.ts';
 
 const isUp = async (core: ComputeCore, server: ServerRow): Promise<boolean> =>
   server.host !== null && (await core.host(server.host).hypervisor.power(server.id)) !== 'off';

@@ -3,8 +3,8 @@ import { isFailure, messageOf } from '#common';
 import type { ComputeCore } from '../../core.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
-import type { Change } from '../change-server.ts';
 import { ensureDisk, startGuest } from '../parts.ts';
+import type { Change } from './change.ts';
 import { claimCurrentHost } from './live-migrate.ts';
 
 const retryWindowUs = 300_000_000;

@@ -9,8 +9,8 @@ import { isContainer } from '../../drivers/capabilities.ts';
 import { parseMap } from '../../fields.ts';
 import { disksOf } from '../../rows.ts';
 import type { ServerRow } from '../../tables.ts';
-import type { Change } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
+import type { Change } from './change.ts';
 
 export const imageChanges: Readonly<Record<string, Change>> = {
   image: {

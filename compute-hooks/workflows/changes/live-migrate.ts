@@ -20,8 +20,8 @@ import { destinationSpec, unplugPortsAt } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
 import { claim, claimOf, release } from '../../scheduler.ts';
 import type { ServerRow } from '../../tables.ts';
-import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
+import type { Change, ChangeStep } from './change.ts';
 
 const consoleBytesMax = 1024 * 1024;
 

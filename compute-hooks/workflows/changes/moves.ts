@@ -12,9 +12,9 @@ import { holdQuota } from '../../quotas.ts';
 import { disksOf } from '../../rows.ts';
 import { claim, claimOf } from '../../scheduler.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
-import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import { diskName, gib, removeGuest, startGuest } from '../parts.ts';
+import type { Change, ChangeStep } from './change.ts';
 import { claimCurrentHost } from './live-migrate.ts';
 import { checkRunning } from './rebuild.ts';
 

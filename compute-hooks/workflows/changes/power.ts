@@ -1,7 +1,7 @@
 /** Power changes: start, stop, reboot, pause, suspend and soft deletion. */
 import { guestSpec } from '../../guests/guest-spec.ts';
-import type { Change } from '../change-server.ts';
 import { startGuest, stopGuest } from '../parts.ts';
+import type { Change } from './change.ts';
 
 export const powerChanges: Readonly<Record<string, Change>> = {
   start: {

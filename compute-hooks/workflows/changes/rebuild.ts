@@ -9,7 +9,6 @@ import { change } from '../../operations.ts';
 import { disksOf, findServer, noSwapColumns } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import { addUndoPoint } from '../../undo-points.ts';
-import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import {
   diskName,
@@ -20,6 +19,7 @@ import {
   stopGuest,
   withSource,
 } from '../parts.ts';
+import type { Change, ChangeStep } from './change.ts';
 
 /** The new disk's source. The image may still have been converting at the time of the request. */
 const sourceIn = ({ sourceId, imageId }: ChangeStep['input']) => ({

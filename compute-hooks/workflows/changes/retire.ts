@@ -8,7 +8,6 @@ import { disksOf } from '../../rows.ts';
 import { release } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { DiskRow } from '../../tables.ts';
-import type { Change } from '../change-server.ts';
 import {
   closeDisks,
   dropDisk,
@@ -17,6 +16,7 @@ import {
   removeGuest,
   startGuest,
 } from '../parts.ts';
+import type { Change } from './change.ts';
 
 export const outlivesServer = (disk: DiskRow): boolean =>
   disk.kind === 'volume' && disk.delete_on_termination === 0;

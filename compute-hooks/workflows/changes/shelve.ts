@@ -6,8 +6,8 @@ import { portsOf } from '../../rows.ts';
 import { release } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { ServerRow } from '../../tables.ts';
-import type { Change } from '../change-server.ts';
 import { closeDisks, ensurePorts, removeGuest, startGuest, stopGuest } from '../parts.ts';
+import type { Change } from './change.ts';
 
 async function leaveHost(core: ComputeCore, server: ServerRow): Promise<void> {
   await removeGuest(core, server);

@@ -16,9 +16,9 @@ import type { ComputeCore, ComputeHost } from '../../core.ts';
 import { guestDisk } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
-import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
 import { ensureDisk } from '../parts.ts';
+import type { Change, ChangeStep } from './change.ts';
 
 interface Swap {
   readonly server: ServerRow;

@@ -5,7 +5,7 @@ import { json, parameter, projectOf, type Request, route, type SecretCaller } fr
 import type { SecretCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import { pageReply, pagingOf } from '../paging.ts';
-import { quotaService, resourceOf, secretQuotaNames } from '../quotas.ts';
+import { quotaService, resourceOf, secretQuotaNames } from '../quota-declarations.ts';
 
 const amount = Type.Optional(
   Type.Integer({ minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER }),

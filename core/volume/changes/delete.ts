@@ -1,6 +1,7 @@
 /** The rules for deleting a volume, for Cinder, the dashboard and `pileus volume`. */
 import { findRows } from '#core/state';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { engineIdOf } from '../exports/export-rows.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';

@@ -1,5 +1,6 @@
 /** The rules for extending a volume, for Cinder, the dashboard and `pileus volume`. */
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { isOperator } from '../operator/parts.ts';
 import { quotaClaimOf, refuseTooLarge, volumeAmounts } from '../quotas.ts';
 import { gibOf } from '../recovery/comparison.ts';

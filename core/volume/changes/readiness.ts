@@ -1,6 +1,6 @@
 /** Whether other work on a volume is in the way of a change. */
 import { Failure } from '#common';
-import type { Tx } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import type { VolumeRow } from '../tables.ts';
 import { volumeDetailsOf } from '../volume-details.ts';

@@ -1,6 +1,7 @@
 /** The rules for reverting a volume, for Cinder, the dashboard and `pileus volume`. */
 import { toleratedSkewUs } from '#common';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { isOperator } from '../operator/parts.ts';
 import { findRow } from '../rows.ts';

@@ -1,7 +1,8 @@
 /** The rules for taking and deleting snapshots, for every entrance and for schedules. */
 import { findRows } from '#core/state';
 import { callerOf } from '../caller.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { isOperator } from '../operator/parts.ts';

@@ -1,6 +1,7 @@
 /** A project's share of the cloud's iSCSI targets, whose number is limited. */
 import { updateRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import type { AttachmentRow } from '../tables.ts';
 

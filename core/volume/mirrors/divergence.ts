@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto';
 import { isoSeconds } from '#common';
 import { findRow, insertRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
 import { newRowColumns } from '../rows.ts';
 import { addUserMessage } from '../status/messages.ts';

@@ -1,6 +1,7 @@
 /** Lists the mirrored volumes, and the groups that are replicated together. */
 import { findRow } from '#core/state';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import type { MirrorRow } from '../tables.ts';
 import type { PeerRegion, RegionView } from './mirror-link.ts';
 import { newMirror } from './mirror-roles.ts';

@@ -1,7 +1,8 @@
 /** The mirror rules that other code needs. The rest of this folder loads only after a join. */
 import { unlessMissing } from '#core/operations';
 import { findRow } from '#core/state';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { parseMap } from '../fields.ts';
 import { isTrue, regionSpec } from '../specs.ts';

@@ -4,7 +4,8 @@ import { KeyedLocks, messageOf } from '#common';
 import { unlessMissing } from '#core/operations';
 import { deleteRows, findRows, updateRows } from '#core/state';
 import { disconnect } from '../attachments.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import type { MirrorRow } from '../tables.ts';
 import { ignoreMissingResource } from '../workflows/missing.ts';
 import { MirrorFaults } from './mirror-faults.ts';
@@ -13,10 +14,8 @@ import { isSameRecord, type MirrorRecord, stateOf } from './mirror-record.ts';
 import { isUsable, noTransfer, resetting } from './mirror-roles.ts';
 import { storedPins } from './mirror-rules.ts';
 import { recordedVolume } from './mirror-volume.ts';
+import type { SaveMirror } from './reconcile.ts';
 import { reconcile } from './reconcile.ts';
-
-/** Also updates the two derived columns of the volume's row, unless `keepsStatus`. */
-export type SaveMirror = (row: MirrorRow, options?: { keepsStatus: boolean }) => Promise<void>;
 
 const waitingMax = 10_000;
 const reconciledAtOnce = 16;

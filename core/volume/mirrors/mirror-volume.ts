@@ -1,7 +1,8 @@
 /** Describes a volume to another region, and creates its rows there. Types match by name. */
 
 import { findRow, insertRows, updateRows } from '#core/state';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { parseList, parseMap } from '../fields.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { requireType } from '../rows.ts';

@@ -7,23 +7,39 @@
  */
 import { unlessMissing } from '#core/operations';
 import { findRow } from '#core/state';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { ensureVolumeKey } from '../key-holders.ts';
 import type { MirrorRow } from '../tables.ts';
 import { isStored } from './lineage.ts';
-import type { VolumeDescription } from './mirror-link.ts';
+import type { MirrorLink, VolumeDescription } from './mirror-link.ts';
 import { type MirrorRecord, stateOf } from './mirror-record.ts';
 import { isSending, newMirror, noTransfer } from './mirror-roles.ts';
-import type { MirrorStore } from './mirror-store.ts';
 import { saveOffered } from './mirror-volume.ts';
+
+/** Also updates the two derived columns of the volume's row, unless `keepsStatus`. */
+export type SaveMirror = (row: MirrorRow, options?: { keepsStatus: boolean }) => Promise<void>;
 
 export function isOutOfStep(row: MirrorRow | undefined, record: MirrorRecord): boolean {
   if (row === undefined) return !record.is_removed;
   return row.revision !== record.revision && row.revision !== record.revision + 1;
 }
 
+/** The part of a `MirrorStore` that this file uses. */
+interface Mirrors {
+  readonly core: VolumeCore;
+  readonly link: MirrorLink;
+  find(ids: readonly string[]): Promise<MirrorRow[]>;
+  update(rows: readonly MirrorRow[], change: Partial<MirrorRow>): Promise<MirrorRow[]>;
+  change<T>(
+    work: (transaction: Tx, save: SaveMirror) => Promise<T>,
+    projectId?: string,
+  ): Promise<T>;
+}
+
 /** Requires the mirror's lock. */
 export async function reconcile(
-  store: MirrorStore,
+  store: Mirrors,
   id: string,
   record: MirrorRecord | undefined,
 ): Promise<void> {
@@ -40,12 +56,12 @@ export async function reconcile(
 }
 
 /** Release 0.3 stored only the name. */
-async function peerIdOf({ link }: MirrorStore, { peer, peer_id }: MirrorRow): Promise<string> {
+async function peerIdOf({ link }: Mirrors, { peer, peer_id }: MirrorRow): Promise<string> {
   return peer_id ?? (await link.view()).peers.find(({ name }) => name === peer)?.id ?? '';
 }
 
 async function adopt(
-  store: MirrorStore,
+  store: Mirrors,
   { id, row, record }: { id: string; row: MirrorRow | undefined; record: MirrorRecord },
 ): Promise<void> {
   const recorded: MirrorRow = {
@@ -67,7 +83,7 @@ async function adopt(
 
 /** Recreates what the database lacks of a volume, its type, its group and its key. */
 async function restoreVolume(
-  store: MirrorStore,
+  store: Mirrors,
   mirror: MirrorRow,
   description: VolumeDescription,
 ): Promise<void> {

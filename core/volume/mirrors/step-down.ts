@@ -5,7 +5,7 @@
  */
 
 import { findRow } from '#core/state';
-import type { Db, Tx } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import type { MirrorRow } from '../tables.ts';
 import { whyInUse } from '../writers.ts';
 import { noTransfer } from './mirror-roles.ts';

@@ -10,7 +10,8 @@
 import { inParallel, isFailure } from '#common';
 import { inPages, unlessMissing } from '#core/operations';
 import { findRows, insertRows, findRow as rowWhere, updateRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { engineIdOf, exportRow, ownAddress, protocolOf } from '../exports/export-rows.ts';
 import { finishExports } from '../exports/exports.ts';
 import { isUuid } from '../fields.ts';

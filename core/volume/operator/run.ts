@@ -2,7 +2,8 @@
 import { Failure, pollUntil } from '#common';
 import { hasEnded } from '#core/operations';
 import { findRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { failureMessage } from '../status/operation-failure.ts';
 import type { Requester } from '../status/operations.ts';
 import type { VolumeRow } from '../tables.ts';

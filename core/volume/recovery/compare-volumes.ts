@@ -9,7 +9,8 @@ import {
   unlessMissing,
 } from '#core/operations';
 import { updateRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { findMirrorDifference } from '../mirrors/mirror-rules.ts';
 import { countExisting, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { findRow } from '../rows.ts';

@@ -3,7 +3,8 @@
 import { Failure } from '#common';
 import type { VolumeKeys } from '#core/api';
 import type { Difference } from '#core/operations';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import type { EngineSnapshot, EngineVolume } from '../engine.ts';
 import { lockRowForOperation, resourceTypes } from '../status/operations.ts';
 import type { OperationColumns } from '../tables.ts';

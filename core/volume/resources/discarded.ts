@@ -3,7 +3,8 @@
  * at the deadline if it still holds it. Restoring takes the row from that operation.
  */
 import { isFailure } from '#common';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import { reinstateVolumeQuota } from '../quotas.ts';
 import { findRow, setOperationColumns } from '../rows.ts';

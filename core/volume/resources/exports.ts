@@ -5,7 +5,8 @@ import { closedObject, type Route } from '#core/api';
 import { sortedRows } from '#core/state';
 import { disconnect } from '../attachments.ts';
 import { callerOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { claimSecret } from '../exports/export-records.ts';
 import {
   type ExportRow,

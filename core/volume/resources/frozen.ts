@@ -1,7 +1,8 @@
 /** A frozen backend (`volume host set --disable`) serves I/O, but creates and deletes nothing. */
 
 import { deleteRows, findRow } from '#core/state';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 
 const idOf = (core: VolumeCore) => `frozen/${core.host}@pileus`;

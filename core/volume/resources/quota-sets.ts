@@ -5,7 +5,8 @@ import type { QuotaUsage } from '#core/quotas';
 import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
-import { resourceOf, typeQuotas } from '../quotas.ts';
+import { resourceOf } from '../quota-declarations.ts';
+import { typeQuotas } from '../quotas.ts';
 
 const service = 'volume';
 const path = '/os-quota-sets';

@@ -13,7 +13,8 @@ import {
   type VolumeCaller,
 } from '../caller.ts';
 import { beginSnapshotDelete, takeSnapshots } from '../changes/snapshots.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { asOfName, retainedInstant } from '../instants.ts';

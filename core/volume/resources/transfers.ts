@@ -20,7 +20,8 @@ import {
 } from '../caller.ts';
 import { refuseWhileCloning } from '../changes/readiness.ts';
 import { beginSnapshotDelete } from '../changes/snapshots.ts';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { keptHolderOf, reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';

@@ -9,7 +9,8 @@ import {
   type VolumeCaller,
 } from '../caller.ts';
 import { requestDelete } from '../changes/delete.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { targetOf, visibleRow } from '../rows.ts';

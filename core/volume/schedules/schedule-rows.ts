@@ -2,7 +2,8 @@
 
 import { assert, Failure } from '#common';
 import { deleteRows, findRows, insertRows, updateRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { operatorUser } from '../operator/parts.ts';
 import { refuseOverQuota } from '../quotas.ts';

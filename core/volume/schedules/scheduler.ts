@@ -9,7 +9,8 @@
 import { isFailure, type StepOutcome, startJob, type Undo } from '#common';
 import { findRows, updateRows } from '#core/state';
 import { beginSnapshotDelete, takeSnapshots } from '../changes/snapshots.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { findRow } from '../rows.ts';
 import type { Requester } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';

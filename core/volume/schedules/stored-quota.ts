@@ -5,7 +5,8 @@
 import { findRows } from '#core/state';
 import type { VolumeCore } from '../core.ts';
 import type { EngineReport } from '../engine.ts';
-import { countExisting, gigabyteAmounts, resourceOf } from '../quotas.ts';
+import { resourceOf } from '../quota-declarations.ts';
+import { countExisting, gigabyteAmounts } from '../quotas.ts';
 import { gibOf } from '../recovery/comparison.ts';
 import { findRow } from '../rows.ts';
 import type { SnapshotRow } from '../tables.ts';

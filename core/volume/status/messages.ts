@@ -2,7 +2,8 @@
 
 import { randomUuid } from '#common';
 import { findRow, insertRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 
 export interface UserMessageSpec {
   /** Random by default. A message with the same ID is kept. */

@@ -3,7 +3,8 @@
 import type { Operation, Workflow } from '#core/operations';
 import { type AnyTransaction, tablesOf } from '#core/state';
 import { callerOf } from '../caller.ts';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
 import { type OperatedTable, setOperationColumns } from '../rows.ts';

@@ -2,7 +2,7 @@
  * `os-reset_status`: an administrator's override of the computed status. It applies until the next
  * operation or reset. `available` removes the override and clears the last failure.
  */
-import type { Tx } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { type OperatedTable, setOperationColumns } from '../rows.ts';
 

@@ -9,7 +9,8 @@ import {
   setUsage,
   type UsageFacts,
 } from '#core/usage';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import type { Reader } from '../rows.ts';
 import type { VolumeTables } from '../tables.ts';
 

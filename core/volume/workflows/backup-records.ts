@@ -1,7 +1,8 @@
 /** A backup's engine record, and the store that has its objects. */
 import { sql } from 'kysely';
 import { Failure } from '#common';
-import type { Db, Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Db, Tx } from '../database.ts';
 import type { EngineBackupRecord, EngineBackupStore } from '../engine.ts';
 import { findRow } from '../rows.ts';
 import type { BackupRow } from '../tables.ts';

@@ -11,7 +11,8 @@ import {
   type Workflow,
 } from '#core/operations';
 import { deleteRows, findRows, tablesOf, updateRows } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
 import { keptHolderOf, reinstateVolumeQuota } from '../quotas.ts';

@@ -3,7 +3,8 @@ import Type, { type Static } from 'typebox';
 import { assert } from '#common';
 import { declareWorkflow, type Workflow } from '#core/operations';
 import { tablesOf } from '#core/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { VolumeCore } from '../core.ts';
+import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { findRow } from '../rows.ts';
 import {

@@ -1,35 +1,8 @@
 /** Machines, and what their loss would cause. */
+
+import type { LossForecast } from '../cloud.ts';
 import { cloudPath, type Plan } from '../cloud.ts';
 import { call } from '../http.ts';
-
-export interface LossForecast {
-  readonly survives: boolean;
-  readonly consequences: readonly {
-    readonly subject: string;
-    readonly severity: 'degraded' | 'outage' | 'data-loss';
-    readonly text: string;
-    readonly remedy?: string;
-  }[];
-}
-
-export interface Machine {
-  readonly name: string;
-  readonly address: string;
-  readonly region: number | null;
-  readonly kind: 'member' | 'storage' | 'compute';
-  readonly state: 'up' | 'catching-up' | 'down';
-  readonly since: string | null;
-  readonly controller: boolean;
-  readonly devices: readonly string[];
-  readonly ifLost: LossForecast;
-  readonly dashboard?: string;
-  readonly maintenance?: {
-    readonly state: 'entering' | 'active';
-    readonly reason: string | null;
-    readonly pending: readonly string[];
-  };
-  readonly drain?: { readonly text: string };
-}
 
 export interface MachineLoad {
   readonly name: string;

@@ -2,7 +2,7 @@
 import { type BalancerPart, listBalancers } from '../../api/functions/balancers.ts';
 import { p } from '../../i18n/pages.ts';
 import { Collection } from '../../live/collection.ts';
-import type { Appliance } from '../networks/appliances.ts';
+import type { Appliance } from '../networks/appliance.ts';
 
 const kinds = {
   ONLINE: 'good',

@@ -19,8 +19,14 @@ import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { go } from '../../routes.ts';
-import type { FolderProps } from './objects.tsx';
 import { ServerTaskDialog } from './task-dialog.tsx';
+
+export interface FolderProps {
+  readonly bucket: string;
+  /** Empty, or ends with a slash. */
+  readonly folder: string;
+  readonly isVersioned: boolean;
+}
 
 interface SelectionProps extends FolderProps {
   readonly entries: readonly ObjectEntry[];

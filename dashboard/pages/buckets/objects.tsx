@@ -31,15 +31,9 @@ import { usePaged } from '../../live/use-loaded.ts';
 import { bucketHref, queryParam, withQuery } from '../../routes.ts';
 import { DropOverlay, FileButton } from '../../transfers/pickers.tsx';
 import { enqueue } from '../../transfers/queue.ts';
+import type { FolderProps } from './bulk.tsx';
 import { type CopyMode, CopyObjects, DeleteObjects } from './bulk.tsx';
 import { ObjectDetails } from './object.tsx';
-
-export interface FolderProps {
-  readonly bucket: string;
-  /** Empty, or ends with a slash. */
-  readonly folder: string;
-  readonly isVersioned: boolean;
-}
 
 const typeIcons: readonly (readonly [RegExp, IconName])[] = [
   [/^image\//, 'picture'],

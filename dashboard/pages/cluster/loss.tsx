@@ -1,5 +1,5 @@
 /** What the loss of a device, a machine, a zone or a region would cause. */
-import type { LossForecast } from '../../api/cluster/machines.ts';
+import type { LossForecast } from '../../api/cloud.ts';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { State } from '../../components/state.tsx';

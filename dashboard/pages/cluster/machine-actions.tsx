@@ -1,11 +1,8 @@
 /** Maintenance, draining and removal of a machine. Each shows its effect first. */
+
+import type { Machine } from '../../api/cloud.ts';
 import { type Health, isMoving, planOf } from '../../api/cloud.ts';
-import {
-  endMaintenance,
-  type Machine,
-  removeMachine,
-  startMaintenance,
-} from '../../api/cluster/machines.ts';
+import { endMaintenance, removeMachine, startMaintenance } from '../../api/cluster/machines.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { optional } from '../../command-arguments.ts';
 import type { ActionList } from '../../components/actions.tsx';

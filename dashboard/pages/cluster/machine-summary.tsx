@@ -1,6 +1,5 @@
 /** A machine's role, state and space. The overview loads this without the machines' forms. */
-import type { Device, Health } from '../../api/cloud.ts';
-import type { Machine } from '../../api/cluster/machines.ts';
+import type { Device, Health, Machine } from '../../api/cloud.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Meter } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';

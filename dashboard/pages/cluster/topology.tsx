@@ -1,5 +1,7 @@
 /** The picture of regions, zones and machines. */
-import { lossOf, type Machine, machineLoads } from '../../api/cluster/machines.ts';
+
+import type { Machine } from '../../api/cloud.ts';
+import { lossOf, machineLoads } from '../../api/cluster/machines.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { ResourceName } from '../../components/name.tsx';

@@ -6,15 +6,21 @@ import { type QuotaResource, quotaEntries } from '../../api/limits.ts';
 import { latestOperations } from '../../api/operations.ts';
 import { isStorageOnly, may } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
+import type { IconName } from '../../components/icon.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Card, DetailList, Empty, Meter, Page, Section, Tile } from '../../components/layout.tsx';
 import { OperationName, OperationState } from '../../components/operation.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { formatDateTime, size, w } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
-import type { QuickForm } from '../navigation.tsx';
 import { Attention } from './attention.tsx';
 import { FirstSteps } from './first-steps.tsx';
+
+export interface QuickForm {
+  readonly label: string;
+  readonly icon: IconName;
+  readonly href: string;
+}
 
 interface HomeProps {
   readonly forms: readonly QuickForm[];

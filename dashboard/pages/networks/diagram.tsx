@@ -23,12 +23,12 @@ import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
 import { usePolled } from '../../live/use-polled.ts';
-import { type Appliance, applianceSources } from './appliances.ts';
+import type { Appliance } from './appliance.ts';
+import { applianceSources } from './appliances.ts';
 import { layoutOf } from './layout.ts';
 import { type Change, connectionBetween, type Item, toggleConnection } from './plan.ts';
+import type { DiagramNode } from './plan-of.tsx';
 import { PlanOf } from './plan-of.tsx';
-
-export type DiagramNode = Item & Named;
 
 /** More nodes of one kind would be unreadable. The lists show all. */
 const drawnMax = 40;

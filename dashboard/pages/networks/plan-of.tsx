@@ -6,8 +6,11 @@ import { operands, option } from '../../command-arguments.ts';
 import { Button } from '../../components/button.tsx';
 import { Commands, type Line } from '../../components/command.tsx';
 import { p } from '../../i18n/pages.ts';
-import type { DiagramNode } from './diagram.tsx';
+import type { Named } from '../../live/collection.ts';
+import type { Item } from './plan.ts';
 import { type Change, inOrder } from './plan.ts';
+
+export type DiagramNode = Item & Named;
 
 interface PlanProps {
   readonly plan: Signal<readonly Change[]>;

@@ -10,7 +10,7 @@ import { listNetworking, type Port } from '../../api/network.ts';
 import { StateWithReason } from '../../components/state.tsx';
 import { p } from '../../i18n/pages.ts';
 import { Collection } from '../../live/collection.ts';
-import type { Appliance } from '../networks/appliances.ts';
+import type { Appliance } from '../networks/appliance.ts';
 
 function healthOf({ status }: Monitored): Appliance['health'] {
   if (status === 'ACTIVE') return { word: p.vpn.active, kind: 'good' };

@@ -9,7 +9,7 @@ import {
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { Collection } from '../../live/collection.ts';
-import type { Appliance } from '../networks/appliances.ts';
+import type { Appliance } from '../networks/appliance.ts';
 
 export function healthOf(one: VpnResource & { readonly connected?: boolean }): Appliance['health'] {
   if (!one.admin_state_up) return { word: w.disabled, kind: 'off' };

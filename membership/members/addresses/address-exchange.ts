@@ -23,8 +23,8 @@ import {
 import { readLine } from '#wire/rpc/read-line';
 import { type BaseAddress, isSameBaseAddress, portOf } from '../../ports.ts';
 import { JoinRequest, joinAddress } from '../joining/join-request.ts';
+import type { Member } from '../member.ts';
 import type { MemberCore } from '../member-core.ts';
-import type { Member } from '../member-interfaces.ts';
 import type { MeshTransport } from '../mesh/transport.ts';
 import type { Beacon } from './link-beacon.ts';
 

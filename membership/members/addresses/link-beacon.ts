@@ -7,7 +7,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { type Logger, messageOf } from '#common';
 import { type BaseAddress, isLoopback, portBaseMax } from '../../ports.ts';
-import type { Member } from '../member-interfaces.ts';
+import type { Member } from '../member.ts';
 
 export type BeaconListener = (id: string, address: BaseAddress) => void;
 

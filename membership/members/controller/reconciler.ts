@@ -38,8 +38,8 @@ import { isMisplaced, withNodeAddresses } from '../../ring/node-addresses.ts';
 import { type Hardware, movesByTable } from '../../ring/ring-plan.ts';
 import { type ChangingRings, findSpaceObstacle } from '../../status/drain-obstacles.ts';
 import { type RingChangeCase, withoutAsking } from '../../status/survival.ts';
+import type { Member } from '../member.ts';
 import type { MemberCore } from '../member-core.ts';
-import type { Member } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
 import { memberOf } from '../mesh/mesh.ts';
 

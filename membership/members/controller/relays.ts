@@ -1,7 +1,7 @@
 /** Relays the streams that other members open to this member's control plane. */
 import type { Duplex } from 'node:stream';
 import { joinStreams } from '#common';
-import type { Peers } from '../member-interfaces.ts';
+import type { Peers } from '../member.ts';
 
 /** A socket of the control plane. */
 export type RelayedSocket = 'api' | 'dashboard' | 'hosts';

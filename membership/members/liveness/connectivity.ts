@@ -7,7 +7,7 @@
 import type { Clock } from '#common';
 import { version } from '../../version.ts';
 import type { HeartbeatReports } from '../mesh/heartbeat-reports.ts';
-import type { Heartbeat } from '../mesh/peer.ts';
+import type { Heartbeat } from '../mesh/short-heartbeats.ts';
 import {
   decideVerdict,
   type Link,

@@ -1,6 +1,6 @@
 /** Broken links between members, in `pileus status` and in the metrics. */
 import { Gauge, type Metrics } from '#common';
-import type { Member, Peers } from '../member-interfaces.ts';
+import type { Member, Peers } from '../member.ts';
 import { brokenLinksOf, isConnected, type Verdict } from './verdict.ts';
 
 /** One line for each member that is cut off, and one for each other broken link. */

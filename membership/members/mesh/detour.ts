@@ -11,7 +11,7 @@
 import type { Duplex } from 'node:stream';
 import { joinStreams, type Logger, messageOf } from '#common';
 import { readLine } from '#wire/rpc/read-line';
-import type { Member } from '../member-interfaces.ts';
+import type { Member } from '../member.ts';
 import { Peer, type PeerParts, type PeerRoot } from './peer.ts';
 import { memberUnreachable } from './transport.ts';
 

@@ -9,7 +9,7 @@ import { alpn, memberServerName } from '../../cluster-port.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { addressOf } from '../../ports.ts';
 import { ensureCertificate, type SigningContext } from '../../tls/certificates.ts';
-import type { Member } from '../member-interfaces.ts';
+import type { Member } from '../member.ts';
 import type { Mesh } from './mesh.ts';
 import { type MeshTransport, memberUnreachable } from './transport.ts';
 

@@ -18,9 +18,10 @@ import {
   isConnected,
   type Verdict,
 } from '../liveness/verdict.ts';
-import type { Member, Peers } from '../member-interfaces.ts';
+import type { Member, Peers } from '../member.ts';
 import { acceptDetours, Detour } from './detour.ts';
-import { type Heartbeat, Peer, type PeerParts, type PeerRoot } from './peer.ts';
+import { Peer, type PeerParts, type PeerRoot } from './peer.ts';
+import type { Heartbeat } from './short-heartbeats.ts';
 import { HeartbeatWriter } from './short-heartbeats.ts';
 import { type MeshTransport, memberUnreachable } from './transport.ts';
 

@@ -4,8 +4,9 @@ import { expect, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
 import { version } from '../../version.ts';
-import type { Member } from '../member-interfaces.ts';
-import { type Heartbeat, Peer } from './peer.ts';
+import type { Member } from '../member.ts';
+import { Peer } from './peer.ts';
+import type { Heartbeat } from './short-heartbeats.ts';
 import { HeartbeatWriter } from './short-heartbeats.ts';
 
 const timeoutMs = 3_500;

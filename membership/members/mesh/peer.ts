@@ -10,28 +10,11 @@ import {
   untilRestingTick,
 } from '#common';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
-import type { Electorate, Position } from '../../record/replicated-record.ts';
 import { releaseMismatch } from '../../version.ts';
-import type { CopyVersion } from '../identity/identity-replica.ts';
-import type { Member } from '../member-interfaces.ts';
-import type { Reports } from './heartbeat-reports.ts';
+import type { Member } from '../member.ts';
+import type { Heartbeat } from './short-heartbeats.ts';
 import { HeartbeatReader } from './short-heartbeats.ts';
 import { memberUnreachable } from './transport.ts';
-
-/** The answer to a heartbeat. */
-export interface Heartbeat {
-  /** Whether the caller is in the responding member's record. */
-  readonly isMember: boolean;
-  /** The position of the responding member's committed entry. */
-  readonly record: Position;
-  readonly accepted: Electorate;
-  readonly identity: CopyVersion;
-  readonly epoch: number;
-  readonly isLeading: boolean;
-  readonly version: string;
-  /** Sent only to members. */
-  readonly reports?: Reports;
-}
 
 export interface PeerRoot {
   /** Absent in release 0.6, whose only heartbeat is the call. */

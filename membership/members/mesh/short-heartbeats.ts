@@ -8,7 +8,24 @@
 import { deserialize, serialize } from 'node:v8';
 import { assert } from '#common';
 import type { ClockReading } from '../../clock/timekeeper.ts';
-import type { Heartbeat } from './peer.ts';
+import type { Electorate, Position } from '../../record/replicated-record.ts';
+import type { CopyVersion } from '../identity/identity-replica.ts';
+import type { Reports } from './heartbeat-reports.ts';
+
+/** The answer to a heartbeat. */
+export interface Heartbeat {
+  /** Whether the caller is in the responding member's record. */
+  readonly isMember: boolean;
+  /** The position of the responding member's committed entry. */
+  readonly record: Position;
+  readonly accepted: Electorate;
+  readonly identity: CopyVersion;
+  readonly epoch: number;
+  readonly isLeading: boolean;
+  readonly version: string;
+  /** Sent only to members. */
+  readonly reports?: Reports;
+}
 
 const shortBytes = 16;
 

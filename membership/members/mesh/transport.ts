@@ -1,7 +1,7 @@
 /** How the mesh opens connections. `member-tls.ts` has the production implementation. */
 import type { Duplex } from 'node:stream';
 import { Failure } from '#common';
-import type { Member } from '../member-interfaces.ts';
+import type { Member } from '../member.ts';
 
 /** The other end authenticates the caller, and passes the connection to `Mesh.take`. */
 export interface MeshTransport {

@@ -13,8 +13,8 @@ import { aclField } from '../../rows/s3-acl.ts';
 import { tagsField } from '../../rows/s3-fields.ts';
 import { objectRef } from '../../rows/tables.ts';
 import { publicVersionId } from '../../rows/version-block.ts';
-import type { VersionChange } from '../../versions/change-versions.ts';
 import type { NameVersions } from '../../versions/name-versions.ts';
+import type { VersionChange } from '../../versions/version-change.ts';
 import { lockFields } from '../../versions/version-lock.ts';
 import type { Entry } from '../../versions/version-rows.ts';
 import {

@@ -1,7 +1,7 @@
 /** Puts decisions and their principals into words, for administrators and a bucket's owners. */
 import type { Identity } from '../../authenticator.ts';
 import { ownerId } from '../../s3/access/owner-id.ts';
-import type { Statement } from '../../s3/access/policy-document.ts';
+import type { Statement } from '../../s3/access/policy-types.ts';
 import type { ActionSet } from '../action-table.ts';
 import type { Caller } from '../caller.ts';
 import type { Decision, Reason, Rule } from '../decision.ts';

@@ -11,7 +11,8 @@ import {
   publicAccessField,
 } from '#objects';
 import { ownerId } from './owner-id.ts';
-import { parsePolicy, type Statement } from './policy-document.ts';
+import { parsePolicy } from './policy-document.ts';
+import type { Statement } from './policy-types.ts';
 import { isPublicPolicy } from './public-policy.ts';
 
 export const policyField = 's3-policy';

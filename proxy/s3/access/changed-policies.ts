@@ -1,7 +1,8 @@
 /** Tells `doctor` which stored policies mean something else than under release 0.4. */
 import { matchesGlob } from './glob.ts';
 import { matchingActions } from './known-actions.ts';
-import { minioId, type Statement } from './policy-document.ts';
+import { minioId } from './policy-document.ts';
+import type { Statement } from './policy-types.ts';
 
 export interface ChangedPolicy {
   readonly cause: string;

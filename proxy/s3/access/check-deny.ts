@@ -4,7 +4,7 @@ import { isEverPresent, typeOfKey } from './condition-keys.ts';
 import { conditionHolds } from './condition-operators.ts';
 import { MatchBudget, matchesGlob, overlapsPrefix } from './glob.ts';
 import { appliesTo, isAccountAction, isKnownAction, matchingActions } from './known-actions.ts';
-import type { Condition, PolicyBounds, Statement } from './policy-document.ts';
+import type { Condition, PolicyBounds, Statement } from './policy-types.ts';
 
 /** Why the statement denies less than it says; undefined if no such reason is known. */
 export function whyIneffective(statement: Statement, bounds: PolicyBounds): string | undefined {

@@ -7,7 +7,7 @@ import { type Authenticator, accountOf } from '../../authenticator.ts';
 import type { IamStore } from '../iam/store.ts';
 import { accountOfArn, withProjectId } from './account-number.ts';
 import { malformedPolicy } from './check-statement.ts';
-import type { Statement } from './policy-document.ts';
+import type { Statement } from './policy-types.ts';
 
 export interface Directory {
   readonly bindsNames: boolean;

@@ -5,7 +5,8 @@ import { withCode } from '#common/testing/failures';
 import { parsePostPolicy } from '../post/post-policy.ts';
 import { conditionHolds } from './condition-operators.ts';
 import { evaluatePolicy } from './evaluate-policy.ts';
-import { type PolicyBounds, parsePolicy } from './policy-document.ts';
+import { parsePolicy } from './policy-document.ts';
+import type { PolicyBounds } from './policy-types.ts';
 
 const deny = { Effect: 'Deny', Action: 's3:GetObject', Resource: 'arn:aws:s3:::b/*' };
 const policyOf = (...Statement: readonly object[]) =>

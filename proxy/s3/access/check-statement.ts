@@ -7,7 +7,7 @@ import { matchesGlob } from './glob.ts';
 import { isIamAction } from './iam-actions.ts';
 import { isAccountAction, isKnownAction } from './known-actions.ts';
 import { whyNotAsInMinio } from './minio-rules.ts';
-import type { Condition, PolicyBounds, Statement } from './policy-document.ts';
+import type { Condition, PolicyBounds, Statement } from './policy-types.ts';
 
 export function malformedPolicy(message: string): S3Failure {
   return new S3Failure('MalformedPolicy', { message });

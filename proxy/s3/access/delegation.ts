@@ -12,13 +12,13 @@ import type { Clock } from '#common';
 import type { Container, Fields } from '#objects';
 import type { Action } from '../../access/action-table.ts';
 import { isOwner } from '../../access/caller.ts';
+import type { AddressedObject } from '../../access/decision.ts';
 import { isAllowed } from '../../access/enforce.ts';
 import { freeTicket } from '../../admission/ticket.ts';
 import { accountOf, type Identity, memberOf } from '../../authenticator.ts';
 import type { Accounts } from '../iam/accounts.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
-import type { AddressedObject } from './request-context.ts';
 import { s3Principal } from './s3-principal.ts';
 
 /** An owner can rewrite every policy of the project, so none limits what an owner configures. */

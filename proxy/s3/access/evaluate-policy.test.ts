@@ -1,9 +1,10 @@
 /** When one statement applies. `policies.test.ts` has the language of policies. */
 import { expect, test } from 'vitest';
 import { accountNumber } from './account-number.ts';
-import { evaluatePolicy, type PolicyRequest } from './evaluate-policy.ts';
+import { evaluatePolicy } from './evaluate-policy.ts';
 import { MatchBudget } from './glob.ts';
-import type { Condition, Statement } from './policy-document.ts';
+import type { PolicyRequest } from './policy-request.ts';
+import type { Condition, Statement } from './policy-types.ts';
 
 const userArn = 'arn:aws:iam::p:user/ann';
 const principal = { accountId: 'p', canonicalId: 'c', arns: [userArn] };

@@ -5,9 +5,9 @@
  */
 import { Buffer } from 'node:buffer';
 import { conditionHolds } from './condition-operators.ts';
-import type { PolicyRequest } from './evaluate-policy.ts';
 import { type MatchBudget, matchesGlob } from './glob.ts';
-import type { Statement } from './policy-document.ts';
+import type { PolicyRequest } from './policy-request.ts';
+import type { Statement } from './policy-types.ts';
 import { queryKeyPrefix } from './request-context.ts';
 
 /** An action in lower case, and its resource. */

@@ -4,9 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { withCode } from '#common/testing/failures';
 import { accountNumber } from './account-number.ts';
 import { conditionHolds, isKnownOperator } from './condition-operators.ts';
-import { evaluatePolicy, type PolicyRequest } from './evaluate-policy.ts';
+import { evaluatePolicy } from './evaluate-policy.ts';
 import { escapeGlob, matchesGlob } from './glob.ts';
 import { parsePolicy } from './policy-document.ts';
+import type { PolicyRequest } from './policy-request.ts';
 import { isPublicPolicy } from './public-policy.ts';
 
 describe('patterns that are costly to match', () => {

@@ -6,56 +6,11 @@ import { checkStatement, malformedPolicy } from './check-statement.ts';
 import { conditionKeySupport, type KeyPlace } from './condition-keys.ts';
 import { isKnownOperator } from './condition-operators.ts';
 import { appliesTo, isKnownAction, isMinioAlias } from './known-actions.ts';
-
-export interface Statement {
-  /** Its number in the document, from 1, and its `Sid`. Both are for explanations. */
-  readonly position: number;
-  readonly sid?: string;
-  readonly allows: boolean;
-  /** Absent in policies that belong to a principal. */
-  readonly principals?: PrincipalSet;
-  readonly actions: readonly string[];
-  readonly notActions: boolean;
-  readonly resources: readonly string[];
-  readonly notResources: boolean;
-  readonly conditions: readonly Condition[];
-  /** The policy was written for MinIO, so `minio-rules.ts` applies. */
-  readonly isMinio?: true;
-  /** It does not apply to signed requests, like a bucket policy in MinIO. */
-  readonly isForAnonymous?: true;
-}
-
-export interface PrincipalSet {
-  readonly everyone: boolean;
-  readonly aws: readonly string[];
-  readonly canonical: readonly string[];
-  /** OpenID providers, in a trust policy. */
-  readonly federated?: readonly string[];
-  readonly inverted: boolean;
-}
-
-export interface Condition {
-  readonly operator: string;
-  readonly key: string;
-  readonly values: readonly string[];
-  /** Only in a stored policy: the key is unknown or not implemented. */
-  readonly isUnevaluated?: true;
-}
+import type { Condition, PolicyBounds, PrincipalSet, Statement } from './policy-types.ts';
 
 export const policyBytesMax = 20_480;
 const statementsMax = 500;
 const valuesMax = 2_000;
-
-export interface PolicyBounds {
-  /** A bucket's policy names principals and only resources of that bucket. */
-  readonly bucket?: string;
-  /** Also rejects statements that can be evaluated, but not as intended. */
-  readonly isNew?: boolean;
-  /** A role's trust policy names principals and no resources. */
-  readonly trust?: boolean;
-  /** The project whose IAM holds the policy. */
-  readonly project?: string;
-}
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 /** Whether a bucket policy is public, in the sense of Block Public Access. */
 import { BlockList, isIP } from 'node:net';
-import type { Condition, Statement } from './policy-document.ts';
+import type { Condition, Statement } from './policy-types.ts';
 
 const sourceKeys =
   /^(aws:(sourceip|sourcearn|sourceaccount|sourcevpc|sourcevpce|principalorgid|userid)|s3:dataaccesspoint)/;

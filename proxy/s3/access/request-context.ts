@@ -1,17 +1,11 @@
 /** The values of policy condition keys for a request. */
 
-import type { Container, ObjectInfo, TagList } from '#objects';
+import type { Container, TagList } from '#objects';
+import type { AddressedObject } from '../../access/decision.ts';
 import { parseTagQuery, tagsOf } from '../config/tags.ts';
 import type { Caller, S3Request } from '../request/request.ts';
-import type { PrincipalNames } from './evaluate-policy.ts';
 import { ownerId } from './owner-id.ts';
-
-export interface AddressedObject {
-  readonly key: string;
-  /** Stands for all objects whose keys start with `key`. */
-  readonly isPrefix?: boolean;
-  readonly info?: ObjectInfo | undefined;
-}
+import type { PrincipalNames } from './policy-request.ts';
 
 export function principalOf(caller: Pick<Caller, 'identity'>): PrincipalNames {
   const { identity } = caller;

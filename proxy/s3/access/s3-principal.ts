@@ -1,12 +1,6 @@
 /** The principal of a request to S3, IAM, STS or MinIO's admin API. */
-import type { Caller as AccessCaller } from '../../access/caller.ts';
-import type {
-  AccessTrace,
-  Conditions,
-  Decision,
-  Principal,
-  Resource,
-} from '../../access/decision.ts';
+import type { Caller as AccessCaller, AccessTrace, Principal } from '../../access/caller.ts';
+import type { Conditions, Decision, Resource } from '../../access/decision.ts';
 import { type Grounds, keystoneGround, loginGroundOf } from '../iam/sharing-records.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import { type MatchBudget, matchBudgetOf } from './glob.ts';

@@ -3,7 +3,7 @@
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { enumText } from './bucket-document.ts';
+import { enumText } from './document-fields.ts';
 
 /** `event`: by the day of the requests; `delivery`: by when the object is written. */
 export type LogKeyFormat = 'plain' | 'simple' | 'event' | 'delivery';

@@ -3,14 +3,14 @@
 import type { Container, Fields } from '#objects';
 import { readDocument } from '../body/read-document.ts';
 import type { Operation, S3Services } from '../context.ts';
-import type { Configured } from '../dispatch/targets.ts';
 import type { S3Code } from '../reply/error-table.ts';
 import { emptyReply, xmlReply } from '../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 import { parseStoredXml, parseXml, type XmlNode } from '../xml/parse.ts';
-import { malformedXml, shortened, type XmlSchema } from '../xml/schema.ts';
+import type { XmlSchema } from '../xml/schema.ts';
 import { s3Document } from '../xml/write.ts';
+import type { Configured } from './configured.ts';
 
 export interface DocumentCheckContext extends Configured {
   readonly services: S3Services;
@@ -143,28 +143,4 @@ export function withChanges(fields: Fields, changes: FieldChanges): Fields {
     else next[name] = value;
   }
   return next;
-}
-
-export function requiredText(node: XmlNode, name: string): string {
-  const text = node.childText(name)?.trim();
-  if (text === undefined || text === '') throw malformedXml(`${name} is missing or empty`);
-  return text;
-}
-
-/** The text of a child element, which must be one of the allowed values. */
-export function enumText<W extends string>(
-  node: XmlNode | undefined,
-  name: string,
-  words: readonly W[],
-): W {
-  const text = node?.childText(name)?.trim() ?? '';
-  const found = words.find((word) => word === text);
-  if (found !== undefined) return found;
-  throw malformedXml(`${name} must be ${words.join(' or ')}, not "${shortened(text)}"`);
-}
-
-export function wholeNumber(node: XmlNode, name: string): number {
-  const text = node.childText(name)?.trim() ?? '';
-  if (/^-?\d{1,15}$/.test(text)) return Number(text);
-  throw malformedXml(`${name} must be an integer, not "${shortened(text)}"`);
 }

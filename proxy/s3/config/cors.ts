@@ -6,7 +6,8 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, wholeNumber } from './bucket-document.ts';
+import type { BucketDocument } from './bucket-document.ts';
+import { wholeNumber } from './document-fields.ts';
 
 export interface CorsRule {
   readonly id: string | undefined;

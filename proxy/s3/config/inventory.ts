@@ -4,7 +4,7 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, shortened } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { enumText, requiredText } from './bucket-document.ts';
+import { enumText, requiredText } from './document-fields.ts';
 
 export const inventoryFields = [
   'Size',

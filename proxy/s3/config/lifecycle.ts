@@ -9,13 +9,8 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { isTrue, malformedXml, shortened } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import {
-  type BucketDocument,
-  type DocumentHeader,
-  enumText,
-  requiredText,
-  wholeNumber,
-} from './bucket-document.ts';
+import type { BucketDocument, DocumentHeader } from './bucket-document.ts';
+import { enumText, requiredText, wholeNumber } from './document-fields.ts';
 import { checkTags, objectTagsMax, renderTag } from './tags.ts';
 
 export interface LifecycleFilter {

@@ -5,7 +5,8 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import { element, wrap } from '../xml/write.ts';
 import { type LogKeyFormat, parseKeyFormat, renderKeyFormat } from './access-log-key.ts';
-import { type BucketDocument, requiredText } from './bucket-document.ts';
+import type { BucketDocument } from './bucket-document.ts';
+import { requiredText } from './document-fields.ts';
 
 export interface Logging {
   /** Undefined if logging is disabled. */

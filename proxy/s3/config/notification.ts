@@ -7,7 +7,8 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, shortened } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { type BucketDocument, requiredText } from './bucket-document.ts';
+import type { BucketDocument } from './bucket-document.ts';
+import { requiredText } from './document-fields.ts';
 
 export interface NotificationRule {
   readonly id: string;

@@ -17,7 +17,8 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, enumText, wholeNumber } from './bucket-document.ts';
+import type { BucketDocument } from './bucket-document.ts';
+import { enumText, wholeNumber } from './document-fields.ts';
 
 export type LockMode = 'GOVERNANCE' | 'COMPLIANCE';
 const modes = ['GOVERNANCE', 'COMPLIANCE'] as const;

@@ -1,7 +1,6 @@
 /** Replication rules: which new versions are copied to which buckets. */
 
 import { hash } from 'node:crypto';
-import type { TagList } from '#objects';
 import { replicationField } from '#objects';
 import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { isBucketName } from '../request/bucket-name.ts';
@@ -9,34 +8,10 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, type XmlElement } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { type BucketDocument, enumText, requiredText, wholeNumber } from './bucket-document.ts';
+import type { BucketDocument } from './bucket-document.ts';
+import { enumText, requiredText, wholeNumber } from './document-fields.ts';
+import type { BucketArn, ReplicationRule } from './replication-rule.ts';
 import { objectTagsMax, parseTags } from './tags.ts';
-
-export interface BucketArn {
-  readonly arn: string;
-  /** The operator's name for a foreign store; empty for a bucket of this cloud. */
-  readonly target: string;
-  readonly bucket: string;
-}
-
-export interface ReplicationRule {
-  readonly id: string;
-  /** A digest of what the rule selects, and for which bucket. */
-  readonly scope: string;
-  readonly isEnabled: boolean;
-  /** Undefined in the V1 schema, whose rules have `Prefix` instead of `Filter`. */
-  readonly priority: number | undefined;
-  readonly prefix: string;
-  readonly tags: TagList;
-  readonly takesMarkers: boolean;
-  readonly takesExisting: boolean;
-  readonly takesKms: boolean;
-  readonly destination: BucketArn;
-  readonly account: string | undefined;
-  readonly storageClass: string | undefined;
-  readonly kmsKey: string | undefined;
-  readonly shown: string;
-}
 
 export interface ReplicationRules {
   readonly role: string;

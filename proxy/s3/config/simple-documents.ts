@@ -8,7 +8,8 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { isTrue, malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, enumText } from './bucket-document.ts';
+import type { BucketDocument } from './bucket-document.ts';
+import { enumText } from './document-fields.ts';
 import { bucketTagsMax, parseTagSet, renderTagSet } from './tags.ts';
 
 export const taggingDocument: BucketDocument<TagList> = {

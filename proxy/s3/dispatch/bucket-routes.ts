@@ -2,6 +2,7 @@
 import type { Container } from '#objects';
 import type { Action } from '../../access/action-table.ts';
 import { deleteDocument, getDocument, putDocument } from '../config/bucket-document.ts';
+import type { Configured } from '../config/configured.ts';
 import { corsDocument } from '../config/cors.ts';
 import { lifecycleDocument } from '../config/lifecycle.ts';
 import { loggingDocument } from '../config/logging.ts';
@@ -55,14 +56,7 @@ import { type Declaration, plain, type Secondary } from './declaration.ts';
 import * as inputs from './inputs.ts';
 import { onForm } from './post-form.ts';
 import { type Route, rows } from './route.ts';
-import {
-  type Configured,
-  onBucket,
-  onConfiguration,
-  onEachKey,
-  onListing,
-  onNewBucket,
-} from './targets.ts';
+import { onBucket, onConfiguration, onEachKey, onListing, onNewBucket } from './targets.ts';
 
 const { body } = inputs;
 const id = plain('id');

@@ -3,10 +3,9 @@ import { assert } from '#common';
 import type { Container } from '#objects';
 import type { Action } from '../../access/action-table.ts';
 import { decide } from '../../access/decide.ts';
-import type { Resource } from '../../access/decision.ts';
+import type { AddressedObject, Resource } from '../../access/decision.ts';
 import { isAllowed, isDenied } from '../../access/enforce.ts';
 import { checkMayDelegate, type UsedRight } from '../access/delegation.ts';
-import type { AddressedObject } from '../access/request-context.ts';
 import { s3Principal } from '../access/s3-principal.ts';
 import type { S3Request } from '../request/request.ts';
 

@@ -16,13 +16,11 @@ import { loadAccountState } from '../../access/account-state.ts';
 import type { Action } from '../../access/action-table.ts';
 import { isAccountDisabled } from '../../access/caller.ts';
 import { rightsOf, withStatements } from '../access/bucket-rights.ts';
-import type { UsedRight } from '../access/delegation.ts';
-import type { Statement } from '../access/policy-document.ts';
+import type { Statement } from '../access/policy-types.ts';
 import { s3Principal } from '../access/s3-principal.ts';
 import { readDocument } from '../body/read-document.ts';
 import { documentOf } from '../config/bucket-document.ts';
-import type { Inventory } from '../config/inventory.ts';
-import type { ReplicationRule } from '../config/replication.ts';
+import type { Configured } from '../config/configured.ts';
 import { type Website, websiteDocument } from '../config/website.ts';
 import { checkMayReport } from '../inventory/report.ts';
 import { checkRuleRights } from '../replication/author-rights.ts';
@@ -56,15 +54,6 @@ export const onListing: Target<Listed> = async (authorizer) => {
     permit.with({ key, head: { ...request.head } }).maySee(action, container, { key, info });
   return { container, may };
 };
-
-/** A bucket whose configuration starts background work. Each function throws to refuse. */
-export interface Configured {
-  readonly container: Container;
-  /** `bucket` is another of the same project. It fails `container-missing`. */
-  delegate(right: Omit<UsedRight, 'bucket'>, bucket?: string): Promise<void>;
-  delegateInventory(inventory: Inventory): Promise<void>;
-  delegateReplication(rule: ReplicationRule): Promise<void>;
-}
 
 export const onConfiguration: Target<Configured> = async (authorizer) => {
   const source = await onBucket(authorizer);

@@ -17,9 +17,9 @@ import { ownerId } from '../access/owner-id.ts';
 import { asMinioPolicy } from '../minio/policies.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { AccountKeys } from '../sigv4/find-key.ts';
-import { findListedKey, type Parent, parentOf, recordOfKey } from './access-keys.ts';
-import { mayAssume } from './checks.ts';
+import { findListedKey, type Parent, parentOf, recordOfKey } from './key-records.ts';
 import { managedPolicy } from './managed-policies.ts';
+import { mayAssume } from './may-assume.ts';
 import { defaultText, findNamed, findOwnPolicy } from './policy-arns.ts';
 import { SecretCipher } from './secret-cipher.ts';
 import {

@@ -1,24 +1,11 @@
 /** Checks of the names, paths and policies that IAM and STS are given. */
-import { isAllowed } from '../../access/enforce.ts';
-import { accountOf } from '../../authenticator.ts';
-import { accountOfArn } from '../access/account-number.ts';
 import { checkDeniedPrincipals, checkGrantees } from '../access/check-principals.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { parsePolicy } from '../access/policy-document.ts';
-import { iamPrincipal } from '../access/s3-principal.ts';
 import { asMinioPolicy } from '../minio/policies.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Query } from './query.ts';
-import type { Role } from './store.ts';
-
-type Requester = Pick<Query, 'caller' | 'rules' | 'context' | 'trace'>;
-
-/** Whether a session's role could still be assumed. */
-export function mayAssume(query: Requester, arn: string, { trust, trustHolders }: Role): boolean {
-  const resource = { account: accountOf(accountOfArn(arn) ?? ''), arn, trust, trustHolders };
-  return isAllowed(iamPrincipal(query), 'sts:AssumeRole', resource);
-}
 
 /** `account` is the one in which the policy applies; by default the caller's. */
 export async function checkPolicy(

@@ -3,7 +3,6 @@
 import { ownerId } from '../access/owner-id.ts';
 import { IamFailure } from './iam-failure.ts';
 import { builtInArn, managedPolicy } from './managed-policies.ts';
-import type { Query } from './query.ts';
 import type { IamStore, Policy } from './store.ts';
 
 export function policyArn(account: string, { path, name }: Pick<Policy, 'path' | 'name'>): string {
@@ -47,7 +46,10 @@ export async function findNamed(
   return text === undefined ? undefined : { arn: builtInArn(name), text };
 }
 
-export async function getOwnPolicy({ accounts, caller }: Query, arn: string): Promise<Policy> {
+export async function getOwnPolicy(
+  { accounts, caller }: { accounts: { store: IamStore }; caller: { account: string } },
+  arn: string,
+): Promise<Policy> {
   const policy = await findOwnPolicy(accounts.store, caller.account, arn);
   if (policy === undefined) throw noSuchPolicy(arn);
   return policy;

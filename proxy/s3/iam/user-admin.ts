@@ -4,18 +4,11 @@ import { type Clock, Failure } from '#common';
 import type { ListedCredential } from '#common/credentials';
 import type { Records } from '#objects';
 import { ownerId } from '../access/owner-id.ts';
-import {
-  changeKey,
-  deleteKey,
-  findListedKey,
-  isAccessKey,
-  parentOf,
-  putChosenKey,
-  recordOfKey,
-} from './access-keys.ts';
+import { changeKey, deleteKey, putChosenKey } from './access-keys.ts';
 import { Accounts, type AccountsOptions } from './accounts.ts';
 import { inlinePoliciesMax } from './actions/policy-actions.ts';
 import { checkName, checkPolicy } from './checks.ts';
+import { findListedKey, isAccessKey, parentOf, recordOfKey } from './key-records.ts';
 import { findKeyUse } from './key-uses.ts';
 import { accessKeyOf, type Key, type KeyTerms, type User } from './store.ts';
 

@@ -5,7 +5,7 @@ import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, isConcurrentChange, transition } from './actions.ts';
 import { dayMsOf, hasPassed, inFlightMax, type LifecycleContext, pageMax } from './context.ts';
-import type { PhasePage } from './lifecycle-job.ts';
+import type { PhasePage } from './phase-page.ts';
 import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 
 export async function expireObjects(

@@ -2,7 +2,7 @@
 import { inParallel } from '#common';
 import { hasSameRules, isConcurrentChange } from './actions.ts';
 import { dayMsOf, hasPassed, type LifecycleContext, pageMax } from './context.ts';
-import type { PhasePage } from './lifecycle-job.ts';
+import type { PhasePage } from './phase-page.ts';
 import { commonPrefix, dueMs } from './rule-match.ts';
 
 /** Each abort also deletes its parts, several at a time. */

@@ -13,7 +13,7 @@ import { standardClass } from '../storage-class.ts';
 import { expire, transition } from './actions.ts';
 import { dayMsOf, hasPassed, inFlightMax, type LifecycleContext, pageMax } from './context.ts';
 import { isPastExpiration } from './expire-objects.ts';
-import type { PhasePage } from './lifecycle-job.ts';
+import type { PhasePage } from './phase-page.ts';
 import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 
 /** State across pages: the key, the time of its last listed version, and its noncurrent count. */

@@ -13,12 +13,13 @@ import {
   walkBuckets,
 } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
-import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
+import { lifecycleDocument } from '../config/lifecycle.ts';
 import { hasSameRules, mayBeOfOtherRegion } from './actions.ts';
 import { inFlightMax, type LifecycleContext, type LifecycleParts, pageMax } from './context.ts';
 import { expireObjects } from './expire-objects.ts';
 import { expireUploads } from './expire-uploads.ts';
 import { expireVersions } from './expire-versions.ts';
+import type { PhasePage } from './phase-page.ts';
 
 const duty = 'lifecycle';
 const transitionsInFlightMax = 4;
@@ -31,12 +32,6 @@ const phases = [
   { name: 'versions', run: expireVersions },
   { name: 'uploads', run: expireUploads },
 ];
-
-export interface PhasePage {
-  readonly container: Container;
-  readonly rules: readonly LifecycleRule[];
-  readonly marker: Marker;
-}
 
 export function lifecycleWork(parts: LifecycleParts): RecurringWalker {
   const { workIndex, containers } = parts.objects;

@@ -1,6 +1,6 @@
 /** The elements `ExcludedPrefixes` and `ExcludeFolders` of a versioning configuration. */
 import { type Container, exclusionsOf, type VersioningExclusions } from '#objects';
-import { requiredText } from '../config/bucket-document.ts';
+import { requiredText } from '../config/document-fields.ts';
 import { keyBytesMax } from '../request/address.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { isTrue, malformedXml } from '../xml/schema.ts';

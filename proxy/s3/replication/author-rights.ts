@@ -1,9 +1,9 @@
 /** The rights that the author of a replication rule needs, also later for each version. */
 
 import type { Container, ObjectService } from '#objects';
+import type { AddressedObject } from '../../access/decision.ts';
 import { isProjectOwner } from '../access/delegation.ts';
-import type { AddressedObject } from '../access/request-context.ts';
-import type { BucketArn, ReplicationRule } from '../config/replication.ts';
+import type { BucketArn, ReplicationRule } from '../config/replication-rule.ts';
 import type { Permit } from '../dispatch/permit.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { checkMayReplicate, getDestination } from './destination-bucket.ts';

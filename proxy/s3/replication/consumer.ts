@@ -12,7 +12,7 @@ import {
   type ScanPage,
   versionTimeUs,
 } from '#objects';
-import type { ReplicationRule } from '../config/replication.ts';
+import type { ReplicationRule } from '../config/replication-rule.ts';
 import type { ReplicationParts } from './replica-source.ts';
 import { enabledRules, type Selection, selectionsOf, startTimeUs } from './selection.ts';
 

@@ -12,13 +12,13 @@ import {
   versioningOf,
 } from '#objects';
 import type { Action } from '../../access/action-table.ts';
+import type { AddressedObject } from '../../access/decision.ts';
 import { memberOf } from '../../authenticator.ts';
 import { accountNumber } from '../access/account-number.ts';
 import { backgroundRequest } from '../access/delegation.ts';
 import { ownerId } from '../access/owner-id.ts';
-import type { AddressedObject } from '../access/request-context.ts';
 import { lockHeaders } from '../config/object-lock.ts';
-import type { ReplicationRule } from '../config/replication.ts';
+import type { ReplicationRule } from '../config/replication-rule.ts';
 import { Permit } from '../dispatch/permit.ts';
 import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 

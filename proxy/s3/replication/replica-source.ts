@@ -1,7 +1,7 @@
 /** The input of local and foreign replication. */
 import type { Container, ListedVersion, ObjectService } from '#objects';
 import type { AuthorSources } from '../access/delegation.ts';
-import type { ReplicationRule } from '../config/replication.ts';
+import type { ReplicationRule } from '../config/replication-rule.ts';
 import type { ForeignStores } from './foreign-stores.ts';
 
 export interface ReplicationParts extends AuthorSources {

@@ -12,7 +12,8 @@ import {
   versionTimeUs,
 } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
-import { type ReplicationRule, replicationDocument } from '../config/replication.ts';
+import { replicationDocument } from '../config/replication.ts';
+import type { ReplicationRule } from '../config/replication-rule.ts';
 import { tagsOf } from '../config/tags.ts';
 
 /** What a rule selects, of the versions that were written in a period. */

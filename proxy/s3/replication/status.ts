@@ -18,7 +18,7 @@ import {
   replicaField,
   tagsField,
 } from '#objects';
-import type { BucketArn } from '../config/replication.ts';
+import type { BucketArn } from '../config/replication-rule.ts';
 import { abandonedFor, hasHadRules, rulesFor } from './selection.ts';
 
 export interface Receipt {

@@ -7,7 +7,7 @@ import { virtualBucket } from '../request/address.ts';
 import { withHoistedHeaders } from '../request/hoisted-headers.ts';
 import type { Caller } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
-import type { Authenticated, AuthenticateOptions } from '../sigv4/authenticate.ts';
+import type { Authenticated, AuthenticateOptions } from '../sigv4/authenticated.ts';
 import { anonymousPayload, checkSkew, signatureDetailsOf } from '../sigv4/claims.ts';
 import { findKey } from '../sigv4/find-key.ts';
 import { isoTime, parseAmzDate, parseHttpDate } from '../sigv4/request-time.ts';

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { equalSignatures } from '../body/chunk-signature.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller, SignatureDetails } from '../request/request.ts';
-import type { AuthenticateOptions } from './authenticate.ts';
+import type { AuthenticateOptions } from './authenticated.ts';
 import { parseCredential } from './credential.ts';
 import { findKey } from './find-key.ts';
 import { parseAmzDate } from './request-time.ts';

@@ -8,16 +8,16 @@
  */
 
 import { hash } from 'node:crypto';
-import type { Clock } from '#common';
 import { accountOf } from '../../authenticator.ts';
 import { equalSignatures } from '../body/chunk-signature.ts';
-import { type PayloadPlan, planPayload } from '../body/payload.ts';
+import { planPayload } from '../body/payload.ts';
 import { replicaHeader } from '../replication/incoming-replica.ts';
 import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { withHoistedHeaders } from '../request/hoisted-headers.ts';
-import type { Caller, SignatureDetails } from '../request/request.ts';
+import type { Caller } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { authenticateV2, authenticateV2Header } from '../sigv2/authenticate-v2.ts';
+import type { Authenticated, AuthenticateOptions } from './authenticated.ts';
 import { canonicalRequest } from './canonical-request.ts';
 import { anonymousPayload, checkSkew, signatureDetailsOf } from './claims.ts';
 import {
@@ -28,28 +28,9 @@ import {
   type SignatureClaim,
   splitAuthorization,
 } from './credential.ts';
-import { findKey, type KeySources } from './find-key.ts';
+import { findKey } from './find-key.ts';
 import { amzDateOf, isoTime, parseAmzDate, parseHttpDate } from './request-time.ts';
 import type { SigningKey, SigningKeys, VerifiedClaim } from './signing-key.ts';
-
-export interface AuthenticateOptions extends KeySources {
-  readonly clock: Clock;
-  readonly keys: SigningKeys;
-  readonly clockSkewMaxS: number;
-  /** Empty accepts every region. */
-  readonly region: string;
-  readonly baseDomains: readonly string[];
-  readonly followsMinio?: boolean;
-}
-
-export interface Authenticated {
-  /** Undefined for an anonymous request. */
-  readonly caller: Caller | undefined;
-  readonly payload: PayloadPlan;
-  readonly signature: SignatureDetails | undefined;
-  /** Includes the headers that a presigner moved into the query. */
-  readonly head: RequestHead;
-}
 
 export async function authenticate(
   head: RequestHead,

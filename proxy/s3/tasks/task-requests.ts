@@ -7,10 +7,10 @@ import { type Clock, type Random, randomHex } from '#common';
 import type { Container, ObjectService, ObjectTask } from '#objects';
 import type { Action } from '../../access/action-table.ts';
 import { type Authenticator, memberOf } from '../../authenticator.ts';
-import type { Ended, Exchange, Handler } from '../../exchange.ts';
+import type { Ended, Handler } from '../../exchange.ts';
 import { SubRequestBody } from '../../sub-request-body.ts';
 import { ownerId } from '../access/owner-id.ts';
-import type { DispatchServices } from '../context.ts';
+import type { DispatchServices, S3Exchange } from '../context.ts';
 import { Permit, type PermitObject } from '../dispatch/permit.ts';
 import { emptyReply } from '../reply/reply.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -115,7 +115,7 @@ async function send<T>(
   const headers = requester?.headers ?? {};
   const path = [container.name, ...key.split('/')].map(encodeURIComponent).join('/');
   let outcome: { readonly value: T } | undefined;
-  const exchange: Exchange = {
+  const exchange: S3Exchange = {
     method: methods[operation],
     url: `/${path}${query === undefined ? '' : `?${new URLSearchParams(query)}`}`,
     headers,

@@ -1,7 +1,7 @@
 /** The principal of a Swift request, and its values of S3's condition keys. */
 
-import type { Caller } from '../../access/caller.ts';
-import type { Principal, Resource } from '../../access/decision.ts';
+import type { Caller, Principal } from '../../access/caller.ts';
+import type { Resource } from '../../access/decision.ts';
 import { matchBudgetOf } from '../../s3/access/glob.ts';
 import { type ConditionSource, contextOf } from '../../s3/access/request-context.ts';
 

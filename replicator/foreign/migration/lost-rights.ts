@@ -3,10 +3,21 @@
  * The ledger has only digests, so a change counts as a loss unless it is shown to be a mere gain.
  */
 import { allowsLess } from './canonical-form.ts';
+import type { ItemLedger } from './item-ledger.ts';
+import type { IamExport } from './minio-configuration.ts';
 import { jsonObject, parseJson } from './minio-configuration.ts';
+import type { OwnApi } from './own-api.ts';
 import { adminPath } from './own-api.ts';
 import { takenPolicy } from './source-address.ts';
-import type { IamParts } from './take-iam.ts';
+
+export interface IamParts {
+  readonly iam: IamExport;
+  readonly ledger: ItemLedger;
+  readonly api: OwnApi;
+  /** The access key of MinIO's root user, whose service accounts become the administrator's. */
+  readonly rootKey: string;
+  readonly hasTrustedProxies: boolean;
+}
 
 /** Of a longer list, only the gain of its last entries is recognized. */
 const gainsMax = 5;

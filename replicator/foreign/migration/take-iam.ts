@@ -13,11 +13,10 @@ import {
   findPolicyConflict,
   findUserConflict,
 } from './collisions.ts';
-import type { ItemLedger } from './item-ledger.ts';
+import type { IamParts } from './lost-rights.ts';
 import { denies, groupsOf, hasKeyLost, hasUserLost } from './lost-rights.ts';
 import {
   builtInPolicies,
-  type IamExport,
   type MinioServiceAccount,
   type MinioUser,
   parseJson,
@@ -25,15 +24,6 @@ import {
 } from './minio-configuration.ts';
 import { adminPath, type OwnApi, type OwnRequest } from './own-api.ts';
 import { takenPolicy } from './source-address.ts';
-
-export interface IamParts {
-  readonly iam: IamExport;
-  readonly ledger: ItemLedger;
-  readonly api: OwnApi;
-  /** The access key of MinIO's root user, whose service accounts become the administrator's. */
-  readonly rootKey: string;
-  readonly hasTrustedProxies: boolean;
-}
 
 /** A key's policy only narrows its owner's rights, so this one leaves none. */
 const noRights = JSON.stringify({

@@ -9,6 +9,7 @@ import { startWithOwnClient } from '../../../proxy/s3/testing/own-requests.ts';
 import { send } from '../../../proxy/s3/testing/signed-client.ts';
 import { refuseCollisions } from './collisions.ts';
 import { ItemLedger } from './item-ledger.ts';
+import type { IamParts } from './lost-rights.ts';
 import { type Migration, MigrationRecords } from './migration-records.ts';
 import { type BucketDocuments, type IamExport, parseIamExport } from './minio-configuration.ts';
 import { adminPath, OwnApi } from './own-api.ts';
@@ -18,7 +19,7 @@ import {
   revokePublicAccess,
   takeBucket,
 } from './take-bucket.ts';
-import { type IamParts, takeIam } from './take-iam.ts';
+import { takeIam } from './take-iam.ts';
 
 const account = 'AUTH_blue';
 const secretKey = 'long secret';

@@ -25,25 +25,14 @@ import {
   isLost,
   reviseRegions,
 } from './bucket-settings.ts';
-import type { Comparisons } from './comparison/comparisons.ts';
 import { UnderReplicatedIndex, withoutLost } from './copies/missing-copies.ts';
 import { archiveOf, noteLacking } from './copies/segment-containers.ts';
+import type { Upkeep } from './erase-copy.ts';
 import { drain, erase } from './erase-copy.ts';
 import { recoverCopy } from './rollback/recover-copy.ts';
-import type { Shipper } from './shipping/shipper.ts';
 
 /** A creation, deletion or policy change without progress for this long was interrupted. */
 const abandonedPolls = 30;
-
-export interface UpkeepParts {
-  readonly site: BucketSite;
-  readonly shipper: Shipper;
-  readonly comparisons: Comparisons;
-}
-
-export interface Upkeep extends UpkeepParts {
-  readonly signal: AbortSignal;
-}
 
 export async function reconcileBucket(upkeep: Upkeep, known: Container): Promise<void> {
   const { site } = upkeep;

@@ -32,8 +32,19 @@ import {
   homeOf,
   waitForStaleWriters,
 } from './bucket-settings.ts';
-import type { Upkeep } from './bucket-upkeep.ts';
+import type { Comparisons } from './comparison/comparisons.ts';
 import { findEnd, recordEnd } from './rollback/ended-copies.ts';
+import type { Shipper } from './shipping/shipper.ts';
+
+export interface UpkeepParts {
+  readonly site: BucketSite;
+  readonly shipper: Shipper;
+  readonly comparisons: Comparisons;
+}
+
+export interface Upkeep extends UpkeepParts {
+  readonly signal: AbortSignal;
+}
 
 const catchUpPolls = 60;
 const inFlightMax = 32;

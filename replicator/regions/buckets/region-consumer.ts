@@ -4,9 +4,10 @@ import { type Container, type FeedConsumer, type FeedDestination, regionsOf } fr
 import { copyOf, getRegions, isInternal, peersOf } from '#objects/for-replicator';
 import { consumerName } from './bucket-lag.ts';
 import { bucketRef } from './bucket-settings.ts';
-import { reconcileBucket, type UpkeepParts } from './bucket-upkeep.ts';
+import { reconcileBucket } from './bucket-upkeep.ts';
 import type { CopyPair } from './comparison/compare-names.ts';
 import { noteSegments } from './copies/segment-containers.ts';
+import type { UpkeepParts } from './erase-copy.ts';
 import { noteExpiries } from './shipping/note-expiries.ts';
 import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
 

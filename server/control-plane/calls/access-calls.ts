@@ -2,7 +2,8 @@
 
 import type { Handlers } from '#core/control/calls/call-table';
 import type { AccessRow } from '#proxy';
-import { type BucketCallParts, findAuthorized, findBucket } from './bucket-calls.ts';
+import type { BucketCallParts } from './bucket-call-parts.ts';
+import { findAuthorized, findBucket } from './bucket-calls.ts';
 
 /** One more than `bucketAccess` examines, so that it notices an incomplete list. */
 const usersMax = 1_001;

@@ -5,7 +5,8 @@ import { partial } from '#common/testing/partial';
 import { type Cursor, storageCallTable } from '#core/control/calls/storage-call-table';
 import { objectTaskAdmin } from '#proxy';
 import { accessCalls } from './access-calls.ts';
-import { type BucketCallParts, bucketCalls } from './bucket-calls.ts';
+import type { BucketCallParts } from './bucket-call-parts.ts';
+import { bucketCalls } from './bucket-calls.ts';
 
 const counts = { a: 0, b: 5, c: 2, d: 0, e: 0, ['e'.repeat(32)]: 1, f: 0, g: 1, h: 3 };
 const projects = Object.keys(counts).map((name) => ({ id: name, name }));

@@ -9,34 +9,10 @@ import type { ControlOperation } from '#proxy';
 import { accountOf, isProjectId } from '#proxy/authenticator';
 import { checkBucketName } from '#proxy/s3/request/bucket-name';
 import type { DataPlane } from '../../interfaces/plane-interfaces.ts';
-import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import type { Bucket, BucketCallParts } from './bucket-call-parts.ts';
 import { namedGrants, setGrant } from './bucket-grants.ts';
 
-export interface BucketCallParts {
-  readonly identity: Pick<Identity, 'operator'>;
-  readonly admin: { readonly project: string };
-  readonly objects: Pick<
-    ObjectStore,
-    | 'access'
-    | 'authorize'
-    | 'buckets'
-    | 'containers'
-    | 'iamUsers'
-    | 'restores'
-    | 'settings'
-    | 'tasks'
-  >;
-  /** The projects and the buckets that one call reads. */
-  readonly pageMax?: number;
-}
-
 type ListParts = BucketCallParts & Pick<DataPlane, 'storedAccounts'>;
-
-export interface Bucket {
-  readonly account: string;
-  readonly container: string;
-  readonly owner: Named;
-}
 
 /** `endpoint` is the address at which the visitor reaches S3. The default is the published one. */
 type WebsiteUrls = (bucket: Bucket, endpoint?: string) => Promise<string[]> | string[];

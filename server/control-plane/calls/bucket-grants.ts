@@ -1,7 +1,7 @@
 /** Grants of one bucket: an ACL entry for a user of another project, a policy for an IAM user. */
 import { Failure } from '#common';
 import type { BucketDetails } from '#core/control/calls/storage-call-table';
-import type { Bucket, BucketCallParts } from './bucket-calls.ts';
+import type { Bucket, BucketCallParts } from './bucket-call-parts.ts';
 import { findIamUser } from './find-iam-user.ts';
 
 type Grant = BucketDetails['grants'][number];

@@ -7,7 +7,8 @@ import type { Identity, Named } from '#core/identity';
 import type { VolumeCredentials } from '#core/volume';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import { type BucketCallParts, findAuthorized, findBucket } from './bucket-calls.ts';
+import type { BucketCallParts } from './bucket-call-parts.ts';
+import { findAuthorized, findBucket } from './bucket-calls.ts';
 import { findIamUser } from './find-iam-user.ts';
 
 export interface CredentialParts extends BucketCallParts {

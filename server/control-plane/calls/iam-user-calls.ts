@@ -7,7 +7,8 @@ import type { Cursor } from '#core/control/calls/storage-call-table';
 import type { Named } from '#core/identity';
 import type { IamUserState } from '#proxy';
 import { accountOf } from '#proxy/authenticator';
-import { type BucketCallParts, findBucket } from './bucket-calls.ts';
+import type { BucketCallParts } from './bucket-call-parts.ts';
+import { findBucket } from './bucket-calls.ts';
 import { type FoundIamUser, findIamUser, projectsPageMax } from './find-iam-user.ts';
 
 export type KeystoneCalls = Omit<

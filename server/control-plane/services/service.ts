@@ -18,7 +18,7 @@ import type { HostSessions } from '#hosts/sessions';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ControlCalls, DataPlane, ObjectApi } from '../../interfaces/plane-interfaces.ts';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlPlaneParts } from '../control-plane.ts';
+import type { ControlPlaneParts } from '../control-plane-parts.ts';
 import type { ControlCore } from '../core.ts';
 import type { Billing } from '../metering/billing.ts';
 import type { ObjectTraffic } from '../metering/traffic.ts';

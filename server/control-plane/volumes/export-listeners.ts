@@ -4,7 +4,7 @@ import type { ExportListeners } from '#core/volume';
 import { addressOf, isLoopback, isWildcard } from '#membership/ports';
 import { trustedCas } from '#membership/tls/certificates';
 import type { Settings } from '../../settings.ts';
-import type { ControlPlaneParts } from '../control-plane.ts';
+import type { ControlPlaneParts } from '../control-plane-parts.ts';
 
 export function exportListeners(
   { folder, baseAddress: { host }, member }: ControlPlaneParts,

@@ -5,7 +5,9 @@
 
 import type { Random } from '#common';
 import { StoredKeys } from '#core/secret/stored-keys';
-import type { OpenedDataPlane } from '../data-plane.ts';
+import type { Gateway } from '../../interfaces/gateway.ts';
+import type { DataPlaneParts } from '../parts.ts';
+import type { Storage } from '../storage.ts';
 
 export interface CarriedKey {
   readonly id: string;
@@ -15,7 +17,8 @@ export interface CarriedKey {
   readonly isFile: boolean;
 }
 
-export type KeyParts = Pick<OpenedDataPlane, 'gateway' | 'cluster' | 'masterKeys'>;
+export type KeyParts = Pick<DataPlaneParts, 'masterKeys'> &
+  Pick<Storage, 'cluster'> & { readonly gateway: Gateway };
 
 export function carriedKeys({ gateway, cluster, masterKeys }: KeyParts, random: Random) {
   const store = { tables: cluster.tables, secret: masterKeys, random };

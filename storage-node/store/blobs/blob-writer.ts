@@ -15,7 +15,14 @@ import { BlockSums } from '../../blobs/block-sums.ts';
 import type { BlobFileExtent, DirectWrites } from '../../blobs/direct-writes.ts';
 import type { FreeSlot } from '../../blobs/slots.ts';
 import { badRequest } from '../../failures.ts';
-import type { BlobContent } from './blobs.ts';
+
+/** A complete blob that awaits its log record. The data is in `chunks` or in `slot`. */
+export interface BlobContent {
+  readonly length: number;
+  readonly table: Buffer;
+  readonly chunks: readonly Buffer[];
+  readonly slot: FreeSlot | undefined;
+}
 
 export interface BlobSink {
   takeSlot(length: number): Promise<FreeSlot>;

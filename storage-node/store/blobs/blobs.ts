@@ -21,6 +21,7 @@ import type { BlobChange } from '../blob-states.ts';
 import type { Committer } from '../committer.ts';
 import { fieldsOf } from './blob-record.ts';
 import { type BlobState, encodeDescriptor, lengthOf, positionOf, startOf } from './blob-state.ts';
+import type { BlobContent } from './blob-writer.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
 import type { BlobsOptions } from './blobs-options.ts';
 import { wantedInPageCache } from './read-now.ts';
@@ -44,14 +45,6 @@ interface StoredBody {
 const directReadBytesMin = 512 * 1024;
 
 const nothing = Buffer.alloc(0);
-
-/** A complete blob that awaits its log record. The data is in `chunks` or in `slot`. */
-export interface BlobContent {
-  readonly length: number;
-  readonly table: Buffer;
-  readonly chunks: readonly Buffer[];
-  readonly slot: FreeSlot | undefined;
-}
 
 export class Blobs implements BlobSink {
   readonly options: BlobsOptions;

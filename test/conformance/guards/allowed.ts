@@ -1,5 +1,5 @@
 /** The sweep's deliberate exceptions, with reasons. `print.ts` lists the unused ones. */
-import type { CallerName } from './callers.ts';
+import type { CallerName } from './probe.ts';
 
 export interface Allowance {
   readonly who?: readonly CallerName[];

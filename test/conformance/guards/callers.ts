@@ -1,16 +1,7 @@
 /** The sweep's unauthorized callers, with their credentials and the IDs that they use. */
 import { type BucketFixture, keyOf, type Signer } from './objects.ts';
+import type { Caller, CallerName } from './probe.ts';
 import { projectScope, type SweepCloud, type Team } from './sweep-cloud.ts';
-
-export type CallerName =
-  'nobody' | 'without roles' | 'reader' | 'other member' | 'other manager' | 'confined' | 'ended';
-
-export interface Caller {
-  readonly name: CallerName;
-  readonly token: string | undefined;
-  /** An unauthenticated caller, which must get 401 from every route that is not public. */
-  readonly isNobody: boolean;
-}
 
 export async function callersOf(world: SweepCloud, team: Team, other: Team): Promise<Caller[]> {
   const { projectId } = team;

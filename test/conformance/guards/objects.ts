@@ -2,8 +2,7 @@
 import aws4 from 'aws4';
 import { queryActions, s3Routes } from '../../../proxy/s3/index.ts';
 import { swiftOperations } from '../../../proxy/swift/index.ts';
-import type { Caller } from './callers.ts';
-import type { Probe } from './sweep.ts';
+import type { Caller, Probe } from './probe.ts';
 import {
   type Call,
   type Client,

@@ -8,9 +8,9 @@
  * unchanged afterwards.
  */
 import { type Allowance, allowed, mayList } from './allowed.ts';
-import type { Caller } from './callers.ts';
 import { fixtures, isCreatedBy } from './fixtures.ts';
 import { callOf, type SweptRoute } from './openstack.ts';
+import type { Caller, Probe } from './probe.ts';
 import { withPathIds } from './references.ts';
 import {
   type Call,
@@ -24,17 +24,6 @@ export interface Finding {
   /** `other member: PUT /network/v2.0/subnets/:id` */
   readonly place: string;
   readonly says: string;
-}
-
-export interface Probe {
-  readonly place: string;
-  readonly caller: Caller;
-  readonly call: Call;
-  readonly only401: boolean;
-  /** The caller is allowed to make this request. */
-  readonly isOpen: boolean;
-  /** The response may contain the team's secret word. */
-  readonly mayKnow?: boolean;
 }
 
 const order = ['HEAD', 'OPTIONS', 'GET', 'POST', 'PUT', 'PATCH', 'DELETE'];

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ClusterRow } from '../../../bench/cluster/cluster-command.ts';
+import type { ClusterRow } from '../../../bench/cluster/cluster-options.ts';
 import { launcher, run, scratchFolder } from '../../support/cloud.ts';
 
 test('an upload sends each byte twice with replicas, and less with a code', async () => {

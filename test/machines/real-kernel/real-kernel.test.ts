@@ -11,7 +11,7 @@ import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { Finding } from '../../../cli/doctor/findings.ts';
+import type { Finding } from '../../../cli/doctor/finding.ts';
 import { builtPackage } from '../../install/built-package.ts';
 import { greeting, tour } from '../../install/readme-tour.ts';
 import { scratchFolder } from '../../support/cloud.ts';

@@ -1,5 +1,5 @@
 /** Decisions that trust a clock which has jumped by days. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const trusting = (file: string, from: string) => ({
   file,

@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto';
 import { assert, isFailure, type Random, type VirtualClock } from '#common';
 import { TestReplicas } from '../../../quorum/testing/world.ts';
-import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
 
 export class SimulationRun {

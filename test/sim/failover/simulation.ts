@@ -1,6 +1,7 @@
 /** Controller failover under faults: elections by lease, and the fencing of the SQLite log. */
 import { drive } from '../simulation/drive.ts';
-import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { runElections } from './elections.ts';
 import { SimulationRun } from './scene.ts';
 import { runTakeovers } from './takeovers.ts';

@@ -4,7 +4,7 @@ import type { VolumesOfGateway } from '#block-gateway';
 import { isFailure, type Random, randomUuid, seededRandom, VirtualClock } from '#common';
 import { Machine } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
-import type { SimulationOptions } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { Content, Moments } from '../volumes/content.ts';
 import { DeletionWatch } from '../volumes/deletion-watch.ts';
 import { Gateway } from '../volumes/gateway.ts';

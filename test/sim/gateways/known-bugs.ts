@@ -1,5 +1,5 @@
 /** The bugs that `../planted-bugs.ts` plants in journals, takeovers and write-through. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const planted: readonly Bug[] = [
   {

@@ -1,6 +1,7 @@
 /** The gateway simulation: journals, write-through, relays, handovers and takeovers. */
 import { driveUntilViolation } from '../simulation/drive.ts';
-import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
 import { Cloud } from './cloud.ts';
 import { Faults } from './faults.ts';

@@ -1,5 +1,5 @@
 /** Planted bugs of host leases and fencing. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const bug = (name: string, file: string, edit: { from: string; to: string }): Bug => ({
   ...edit,

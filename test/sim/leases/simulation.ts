@@ -1,6 +1,7 @@
 /** The host lease simulation. No server may ever run on two machines. */
 import { SimulationRun } from '../failover/scene.ts';
-import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { type Cloud, runController, unlessLost } from './controller.ts';
 import { delayMsMax, Machine } from './machine.ts';
 

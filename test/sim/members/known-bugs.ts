@@ -1,5 +1,5 @@
 /** Bugs that the simulation of members must find. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 import { livenessBugs } from './liveness-bugs.ts';
 
 const record = { only: 'member-record', file: 'membership/record/replicated-record.ts' } as const;

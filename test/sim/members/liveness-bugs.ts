@@ -1,5 +1,5 @@
 /** Planted bugs of the verdict, the virtual IP's lease and the succession of the controller. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const lease = { only: 'members', file: 'failover/address/address-lease.ts' } as const;
 

@@ -1,6 +1,6 @@
 /** Changes of address, and the beacons by which members on one link find each other. */
 import type { Beacon, BeaconListener } from '#membership/members/addresses/link-beacon';
-import type { Member } from '#membership/members/member-interfaces';
+import type { Member } from '#membership/members/member';
 import type { SimCluster } from './cluster.ts';
 import type { MemberNetwork, NetworkHost } from './network.ts';
 

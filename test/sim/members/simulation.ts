@@ -1,5 +1,6 @@
 import { SimulationRun } from '../failover/scene.ts';
-import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { SimCluster } from './cluster.ts';
 import { FailoverRoles } from './failover-roles.ts';
 import { endFaults, injectFault } from './faults.ts';

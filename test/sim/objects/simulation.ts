@@ -11,11 +11,11 @@ import { type Machine, machinesOf } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import { checkObjectDeletions } from '../simulation/object-deletions.ts';
 import {
-  type SimulationOptions,
   type SimulationReport,
   smallRing,
   withUniqueDeviceNames,
 } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { Trace } from '../simulation/trace.ts';
 import { UnknownOutcomes } from '../simulation/unknown-outcomes.ts';
 import { hasSeveral, workerCountsOf } from '../simulation/workers.ts';

@@ -1,5 +1,5 @@
 /** Planted bugs in the comparison of a conditional write, and in the IDs of attempts. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const attempt = 'quorum/owners/run-attempt.ts';
 const outcome = 'quorum/rows/find-outcome.ts';

@@ -1,7 +1,8 @@
 /** Four members race for one row, in many short rounds (DESIGN.md). */
 import { type Random, seededRandom, VirtualClock } from '#common';
 import { drive } from '../simulation/drive.ts';
-import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationReport } from '../simulation/simulation.ts';
+import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { Trace } from '../simulation/trace.ts';
 import { anyOf } from '../simulation/workers.ts';
 import { Member, type Mesh } from './member.ts';

@@ -1,5 +1,5 @@
 /** The faults with which release 0.4 could lose data. Each lies where two mechanisms meet. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 export const productBugs: readonly Bug[] = [
   {

@@ -1,5 +1,5 @@
 /** Bugs that `planted-bugs.ts` puts into asynchronous buckets and the change feed. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const bugs: readonly Bug[] = [
   {

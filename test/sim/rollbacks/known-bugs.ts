@@ -1,5 +1,5 @@
 /** Bugs in the handling of rollbacks that the simulations must find. */
-import type { Bug } from '../known-bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const guard = 'membership/witness/rollback-guard.ts';
 const awaited = {

@@ -19,25 +19,12 @@ import { type Machine, machinesOf } from './machine.ts';
 import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
-import { RingChanges, type RingChangesParts } from './ring-changes.ts';
+import { RingChanges } from './ring-changes.ts';
+import type { SimulationOptions } from './simulation-options.ts';
 import { type TimingProfile, timingProfileOf } from './timing-profiles.ts';
 import { Trace } from './trace.ts';
 import type { Verdicts } from './verdicts.ts';
 import { hasSeveral, workerCountsOf } from './workers.ts';
-
-export interface SimulationOptions {
-  readonly seed: number;
-  readonly days: number;
-  readonly ring?: Ring;
-  readonly nextChange?: RingChangesParts['nextChange'];
-  readonly keepsData?: boolean;
-  /** Workers per process. By default the seed decides. */
-  readonly workers?: number;
-  /** Kinds of fault to exclude. */
-  readonly without?: readonly string[];
-  /** Called with each event, for `--events`. */
-  readonly onEvent?: (line: string) => void;
-}
 
 export interface SimulationReport {
   readonly seed: number;

@@ -1,7 +1,7 @@
 /** The trace and the violations of a simulation that runs on the simulated storage network. */
 import { createHash } from 'node:crypto';
 import type { VirtualClock } from '#common';
-import type { SimulationOptions } from './simulation.ts';
+import type { SimulationOptions } from './simulation-options.ts';
 import { Verdicts } from './verdicts.ts';
 
 export class Trace {

@@ -8,7 +8,7 @@ import { NbdDisk } from './nbd-client.ts';
 import type { Operations } from './operations.ts';
 import type { SnapshotReaders } from './snapshot-readers.ts';
 import { sectorBytes, stamped, stampsIn } from './stamps.ts';
-import type { TenantParts } from './tenants.ts';
+import type { TenantParts } from './tenant-parts.ts';
 import type { VolumeModel } from './volume-model.ts';
 
 export interface FullCheckParts extends TenantParts {

@@ -6,7 +6,7 @@ import { Content, type Moment } from './content.ts';
 import type { Controllers } from './controllers.ts';
 import type { SnapshotReaders } from './snapshot-readers.ts';
 import { sectorBytes, stamped } from './stamps.ts';
-import type { TenantParts } from './tenants.ts';
+import type { TenantParts } from './tenant-parts.ts';
 import { type Point, retainedMs, VolumeModel } from './volume-model.ts';
 
 export interface OperationParts extends TenantParts {

@@ -2,7 +2,7 @@
 import type { Gateway } from './gateway.ts';
 import { NbdDisk } from './nbd-client.ts';
 import { type Stamp, sectorBytes, stampsIn } from './stamps.ts';
-import type { TenantParts } from './tenants.ts';
+import type { TenantParts } from './tenant-parts.ts';
 import type { Point, VolumeModel } from './volume-model.ts';
 
 const stepSectors = 64;

@@ -1,34 +1,13 @@
 /** The workload: attaches guests, runs operations, and verifies all data after recovery. */
 
-import type { Random, VirtualClock } from '#common';
-import type { ClockJumps } from '../clocks/clock-jumps.ts';
-import type { Machine } from '../simulation/machine.ts';
-import type { Moments } from './content.ts';
 import { Controllers } from './controllers.ts';
 import { FullChecks } from './full-checks.ts';
 import type { Gateway } from './gateway.ts';
 import { Guest } from './guest.ts';
 import { Operations } from './operations.ts';
 import { SnapshotReaders } from './snapshot-readers.ts';
+import type { TenantParts } from './tenant-parts.ts';
 import type { VolumeModel } from './volume-model.ts';
-
-export interface TenantParts {
-  readonly time: VirtualClock;
-  readonly random: Random;
-  /** Returns a new, independent random stream. */
-  readonly seeds: () => Random;
-  readonly moments: Moments;
-  readonly gateways: readonly Gateway[];
-  readonly machines: readonly Machine[];
-  readonly note: (what: string) => void;
-  readonly report: (violation: string) => void;
-  readonly fail: (error: unknown) => void;
-  /** Kinds of operation to exclude. */
-  readonly without: readonly string[];
-  /** The resolution of point-in-time recovery. */
-  readonly instantMs: number;
-  readonly clockAhead: () => ClockJumps['ahead'];
-}
 
 export interface WorkloadRate {
   readonly thinkMs: number;

@@ -7,10 +7,8 @@ import { Imports } from '#replicator/foreign/import/imports';
 import { createS3Handler } from '../../../proxy/s3/index.ts';
 import { SubRequestBody } from '../../../proxy/sub-request-body.ts';
 import { createSwiftHandler } from '../../../proxy/swift/index.ts';
-import {
-  type BucketCallParts,
-  bucketCalls,
-} from '../../../server/control-plane/calls/bucket-calls.ts';
+import type { BucketCallParts } from '../../../server/control-plane/calls/bucket-call-parts.ts';
+import { bucketCalls } from '../../../server/control-plane/calls/bucket-calls.ts';
 import { containerCalls } from '../../../server/data-plane/calls/container-calls.ts';
 import { importCalls } from '../../../server/data-plane/calls/import-calls.ts';
 import { DataKeyRetirement } from '../../../server/data-plane/keys/data-key-retirement.ts';

@@ -3,7 +3,7 @@ import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
 import type { Volume } from '#common/volume-client/volume-api';
 import type { DeletedVolumeSummary } from '#core/control/calls/call-results';
-import type { RemoteCalls } from './remote-calls.ts';
+import type { RemoteCalls } from './remote-call-types.ts';
 import { microsOf, type RemoteVolumes } from './remote-volumes.ts';
 
 export const deletionCalls: RemoteCalls = {

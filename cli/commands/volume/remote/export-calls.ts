@@ -8,7 +8,7 @@ import type {
 } from '#core/control/calls/call-results';
 import type { CallArguments } from '#core/control/calls/call-table';
 import { exportInfoOf, exportNameFor } from '#core/control/calls/export-info';
-import type { RemoteCalls } from './remote-calls.ts';
+import type { RemoteCalls } from './remote-call-types.ts';
 import { microsOf, type RemoteVolumes } from './remote-volumes.ts';
 
 export const exportCalls: RemoteCalls = {

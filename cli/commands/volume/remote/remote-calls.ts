@@ -14,21 +14,10 @@ import type { CallOptions } from '#server/operator/client';
 import { credentialsIn } from '../../../servers/credentials.ts';
 import { deletionCalls } from './deletion-calls.ts';
 import { exportCalls } from './export-calls.ts';
+import type { RemoteCalls } from './remote-call-types.ts';
 import { RemoteVolumes } from './remote-volumes.ts';
 import { snapshotCalls } from './snapshot-calls.ts';
 import { volumeCalls } from './volume-calls.ts';
-
-export type RemoteCalls = {
-  readonly [Name in CallName]?: {
-    /** The arguments that the API has an equivalent for. Any other is refused. */
-    readonly takes: readonly (keyof CallArguments<Name>)[];
-    run(
-      cloud: RemoteVolumes,
-      args: CallArguments<Name>,
-      options: CallOptions,
-    ): Promise<CallResult<Name>>;
-  };
-};
 
 const calls: RemoteCalls = { ...volumeCalls, ...deletionCalls, ...snapshotCalls, ...exportCalls };
 const logIn = onceSuccessful(async () => RemoteVolumes.open(await credentialsIn(process.env)));

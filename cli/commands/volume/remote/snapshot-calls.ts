@@ -1,7 +1,7 @@
 /** Takes, lists and deletes snapshots, and reverts to them, through the volume API. */
 import { assert, Failure } from '#common/failure';
 import type { SnapshotSummary } from '#core/control/calls/call-results';
-import type { RemoteCalls } from './remote-calls.ts';
+import type { RemoteCalls } from './remote-call-types.ts';
 import { type RemoteVolumes, snapshotSummary } from './remote-volumes.ts';
 
 const isoOf = (us: number): string => new Date(us / 1000).toISOString();

@@ -3,7 +3,7 @@ import { Failure } from '#common/failure';
 import { gib } from '#common/volume-client/volume-api';
 import { withAddress } from './export-calls.ts';
 import { createVolume } from './new-volume.ts';
-import type { RemoteCalls } from './remote-calls.ts';
+import type { RemoteCalls } from './remote-call-types.ts';
 
 const requestsMax = 8;
 

@@ -1,13 +1,8 @@
 /** Connects a member's switch to the others: one mesh for tunnels, and one for `public`. */
 import { allowBridged } from '../firewall/forwarding.ts';
-import type { HostSwitch } from '../switch.ts';
-import { ensureMesh, type MeshEndpoints, removeMesh } from './mesh.ts';
+import type { HostSwitch, MemberMeshOptions } from '../switch.ts';
+import { ensureMesh, removeMesh } from './mesh.ts';
 import { announceGateway, ensurePublicGateway } from './public-gateway.ts';
-
-export interface MemberMeshOptions {
-  readonly publicBridge: string;
-  endpoints(): Promise<MeshEndpoints>;
-}
 
 /** Short after a change or a firewall flush, so that the gateway's announcement arrives. */
 const checkMs = { min: 2_000, max: 60_000 };

@@ -11,8 +11,18 @@ import { Failure, ifThere } from '#common';
 import { ensureBridgeVeth } from '../bridge-veths.ts';
 import { run, succeeds } from '../commands.ts';
 import { revokeBridged } from '../firewall/forwarding.ts';
-import type { PlugPort } from '../host-network.ts';
 import { tapOf } from '../names.ts';
+
+export interface PlugPort {
+  readonly id: string;
+  readonly macAddress: string;
+  readonly mtu: number;
+  readonly deviceId: string;
+  /** A tap if absent. */
+  readonly kind?: 'veth' | 'bridge';
+  /** An interface of the host to put into the bridge. */
+  readonly nic?: string;
+}
 
 const devices = '/sys/class/net';
 const prefixOf = (tag: string) => `pg${hash('sha256', tag).slice(0, 5)}`;

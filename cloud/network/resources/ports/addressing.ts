@@ -10,7 +10,8 @@ import {
 import { containsIp } from '../../balancing/topology.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail, invalid } from '../../failures.ts';
-import type { FixedIp, Network, Subnet } from '../../model/documents.ts';
+import type { FixedIp, Subnet } from '../../model/document.ts';
+import type { Network } from '../../model/documents.ts';
 
 export interface PortIdentity {
   readonly portId: string;

@@ -2,7 +2,8 @@
 import { newMac } from '../../addresses/mac.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
-import type { FixedIp, Network, Port } from '../../model/documents.ts';
+import type { FixedIp } from '../../model/document.ts';
+import type { Network, Port } from '../../model/documents.ts';
 import { claim } from '../../model/store.ts';
 import { allocateFixedIps } from './addressing.ts';
 

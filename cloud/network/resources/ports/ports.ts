@@ -5,8 +5,7 @@ import { interfaceOwner } from '../../balancing/topology.ts';
 import { guardBalancerPort } from '../../balancing/vip-ports.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
-import { isRouterPort } from '../../firewalls/scopes.ts';
-import { functionOwner } from '../../functions/declarations.ts';
+import { functionOwner } from '../../functions/interface.ts';
 import type { Input } from '../../model/attributes.ts';
 import type { AddressPair, DhcpOption, Network, Port } from '../../model/documents.ts';
 import {
@@ -18,6 +17,7 @@ import {
 import { mayUse } from '../../model/sharing.ts';
 import { unclaim } from '../../model/store.ts';
 import { approvePort } from '../../tenancy/rights.ts';
+import { isRouterPort } from '../../tenancy/tenancy.ts';
 import { ensureDefaultGroup } from '../default-group.ts';
 import { checkQos, checkQosChange } from '../qos-choice.ts';
 import { networkTargets, visibleNetwork } from '../subnets.ts';

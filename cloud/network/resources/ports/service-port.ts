@@ -1,7 +1,8 @@
 /** Each network's service port, the next hop to the metadata service on its DHCP subnets. */
 import { allocateFreeIp } from '../../addresses/allocation.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
-import type { Network, Port, Subnet } from '../../model/documents.ts';
+import type { Subnet } from '../../model/document.ts';
+import type { Network, Port } from '../../model/documents.ts';
 import { insertPort } from './insert-port.ts';
 
 export const serviceOwner = 'network:distributed';

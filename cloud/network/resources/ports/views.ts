@@ -1,7 +1,7 @@
 /** API views of ports, with their derived status. */
 
 import type { Db, NetworkCore } from '../../core.ts';
-import { functionOwner } from '../../functions/declarations.ts';
+import { functionOwner } from '../../functions/interface.ts';
 import type { Network, Port, Trunk } from '../../model/documents.ts';
 import type { View } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';

@@ -3,7 +3,8 @@
 import type { Actor } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
-import type { FixedIp, GatewayInfo, Router } from '../../model/documents.ts';
+import type { FixedIp } from '../../model/document.ts';
+import type { GatewayInfo, Router } from '../../model/documents.ts';
 import { changeAddresses } from '../ports/addressing.ts';
 import { insertPort } from '../ports/insert-port.ts';
 import { removePort } from '../ports/remove-port.ts';

@@ -10,7 +10,8 @@ import {
   readOnly,
   standardFields,
 } from '../../model/attributes.ts';
-import type { HostRoute, Router } from '../../model/documents.ts';
+import type { HostRoute } from '../../model/document.ts';
+import type { Router } from '../../model/documents.ts';
 import {
   fixedIps,
   flag,

@@ -1,5 +1,5 @@
 /** The stored resources of VPNaaS, and remote users. */
-import type { Document } from '../../model/documents.ts';
+import type { Document } from '../../model/document.ts';
 
 /** As in docs/formats/secret-payload.md. */
 export interface EncryptedKey {

@@ -7,7 +7,8 @@ import { fail, invalid } from '../../failures.ts';
 import type { FunctionKey, FunctionStatus, NetworkFunction } from '../../functions/interface.ts';
 import { transitRanges } from '../../functions/transit.ts';
 import { externalDevice } from '../../host/functions/vpn/shapes.ts';
-import type { Router, Subnet } from '../../model/documents.ts';
+import type { Subnet } from '../../model/document.ts';
+import type { Router } from '../../model/documents.ts';
 
 interface Gateway extends FunctionKey {
   readonly routerId: string;

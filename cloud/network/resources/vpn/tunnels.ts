@@ -5,7 +5,7 @@ import type { NetworkCore, Tx } from '../../core.ts';
 import { invalid } from '../../failures.ts';
 import type { FunctionHooks } from '../../functions/interface.ts';
 import { type IpsecSpec, type Tunnel, TunnelEvent } from '../../host/functions/vpn/shapes.ts';
-import type { Subnet } from '../../model/documents.ts';
+import type { Subnet } from '../../model/document.ts';
 import { proposalOf } from './crypto-policies.ts';
 import type { EncryptedKey, SiteConnection, VpnService } from './documents.ts';
 import { prefixesOf, putGateway, subnetsOfRouter } from './gateways.ts';

@@ -2,7 +2,8 @@
 import { suggest } from '#common';
 import { cfnFormats, cfnParameterTypes } from '../cloud-formation.ts';
 import { type Path, problem, withErrorPath } from '../problem.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
+import { at, isList, isMap, textOf } from '../value.ts';
+import type { Value, ValueMap } from '../value-types.ts';
 
 const parameterKeys = [
   ...['Type', 'Default', 'NoEcho', 'Description', 'Label', 'ConstraintDescription'],

@@ -2,7 +2,8 @@
 import { suggest } from '#common';
 import { type Environment, hookNames } from '../environment.ts';
 import { type Path, problem, withErrorPath } from '../problem.ts';
-import { isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
+import { isList, isMap, textOf } from '../value.ts';
+import type { Value, ValueMap } from '../value-types.ts';
 
 const lists: ReadonlyMap<string, { readonly what: string; readonly words: readonly string[] }> =
   new Map([

@@ -5,7 +5,8 @@ import { functionIn } from '../language.ts';
 import { isTrue, type Parameter } from '../parameters.ts';
 import { type Path, problem, withErrorLine, withErrorPath, withTypingHint } from '../problem.ts';
 import type { Template } from '../template.ts';
-import { at, isEqual, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
+import { at, isEqual, isList, isMap, textOf } from '../value.ts';
+import type { Value, ValueMap } from '../value-types.ts';
 import { checkCloudFormation } from './check-cloud-formation.ts';
 import { checkCalls, checkCondition } from './check-functions.ts';
 

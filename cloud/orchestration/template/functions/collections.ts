@@ -3,18 +3,9 @@
 import { evaluateCondition, type TemplateFunction } from '../language.ts';
 import { limitExceeded, spend, spendOn } from '../meter.ts';
 import { problem } from '../problem.ts';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  isScalar,
-  jsonOf,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../value.ts';
+import { at, isEqual, isList, isMap, isScalar, jsonOf, textOf } from '../value.ts';
 import { ValueSet } from '../value-set.ts';
+import type { Value, ValueMap } from '../value-types.ts';
 import { includes, replacedAll } from './text.ts';
 
 const itemsMax = 10_000;

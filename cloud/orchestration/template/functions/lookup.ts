@@ -1,7 +1,8 @@
 /** Intrinsic functions that read parameters, resources, attributes and files. */
 import { absent, type Call, evaluateCondition, type TemplateFunction } from '../language.ts';
 import { problem } from '../problem.ts';
-import { at, isList, isMap, type Value } from '../value.ts';
+import { at, isList, isMap } from '../value.ts';
+import type { Value } from '../value-types.ts';
 
 const nameAndPath = ({ given, resolve, name }: Call): readonly [string, readonly Value[]] => {
   const args = resolve(given);

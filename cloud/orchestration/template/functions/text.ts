@@ -4,7 +4,8 @@ import { createHash, getHashes } from 'node:crypto';
 import type { Call, TemplateFunction } from '../language.ts';
 import { limitExceeded, spend, spendScan } from '../meter.ts';
 import { problem } from '../problem.ts';
-import { at, isList, isMap, isScalar, jsonOf, textOf, type Value } from '../value.ts';
+import { at, isList, isMap, isScalar, jsonOf, textOf } from '../value.ts';
+import type { Value } from '../value-types.ts';
 
 const textBytesMax = 4 * 2 ** 20;
 

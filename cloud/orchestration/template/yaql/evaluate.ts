@@ -1,6 +1,6 @@
 /** Evaluates a parsed YAQL expression. */
 import { problem } from '../problem.ts';
-import type { Value } from '../value.ts';
+import type { Value } from '../value-types.ts';
 import { spend, withBudget } from './budget.ts';
 import { call } from './call.ts';
 import { library } from './library/library.ts';

@@ -1,7 +1,8 @@
 /** YAQL values, with Python's semantics. An integer is a `bigint`, and any value can be a key. */
 import { compareUtf8 } from '#common';
 import { problem } from '../problem.ts';
-import { floatOf, integerOf, isList, isMap, Numeral, type Value } from '../value.ts';
+import { floatOf, integerOf, isList, isMap } from '../value.ts';
+import { Numeral, type Value } from '../value-types.ts';
 import { spend, spendCharacters } from './budget.ts';
 
 export type Item = null | boolean | bigint | number | string | readonly Item[] | Dict | Opaque;

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { isFailure } from '#common';
 import { withCode } from '#common/testing/failures';
 import { parseJson } from '../json.ts';
-import type { Value } from '../value.ts';
+import type { Value } from '../value-types.ts';
 import { evaluateEdition1 } from './edition-1/evaluate.ts';
 import { evaluateYaql } from './evaluate.ts';
 import { parseYaql } from './parse.ts';

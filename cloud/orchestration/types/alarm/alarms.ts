@@ -1,5 +1,6 @@
 /** The `OS::Aodh` alarm types. They share their action properties, and differ in the rule. */
-import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isMap, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { checkExists, removeAt } from '../entity.ts';
 import {
   boolean,

@@ -1,5 +1,6 @@
 /** LBaaS v1 types, for Heat's classic autoscaling templates. A v1 pool is a whole balancer. */
-import { isEqual, isList, mapIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isEqual, isList, mapIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { idOf } from '../entity.ts';
 import { inPlace, integer, list, lookupProperty, mandatory, map, oneOf, text } from '../schema.ts';
 import {

@@ -1,5 +1,6 @@
 /** Octavia's types. A resource is complete when its change is in effect. */
-import { textOf, type ValueMap } from '../../template/value.ts';
+import { textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import {
   type Entity,
   entityType,

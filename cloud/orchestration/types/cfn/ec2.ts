@@ -1,15 +1,7 @@
 /** The `AWS::EC2` types for servers, volumes, security groups and addresses, on native types. */
 import { Failure } from '#common';
-import {
-  at,
-  isList,
-  isMap,
-  mapAt,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isList, isMap, mapAt, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { server } from '../compute/server.ts';
 import { removeAt } from '../entity.ts';
 import { mime, mimePart, partsOf } from '../heat/mime.ts';

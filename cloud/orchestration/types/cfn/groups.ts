@@ -1,6 +1,7 @@
 /** CloudFormation's scaling groups and policies, on top of the `OS::Heat` types. */
 import { problem } from '../../template/problem.ts';
-import { isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isList, isMap, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { nestedStackActions } from '../heat/nested-actions.ts';
 import { autoScalingGroup, scalingPolicy } from '../heat/scaling.ts';
 import {

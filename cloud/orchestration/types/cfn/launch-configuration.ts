@@ -1,15 +1,8 @@
 /** Launch configurations. They exist only in their stack, where groups find them by reference. */
 import { createHash } from 'node:crypto';
 import { problem } from '../../template/problem.ts';
-import {
-  isEqual,
-  isMap,
-  jsonOf,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { isEqual, isMap, jsonOf, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { resourceNotFoundFailure } from '../entity.ts';
 import { list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';

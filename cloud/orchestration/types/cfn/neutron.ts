@@ -1,7 +1,8 @@
 /** Requests to the network service for the types of a VPC. */
 import { bestRanked } from '#common/input/only-match';
 import { isDefaultExternal } from '../../resource-runtime/lookups.ts';
-import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isMap, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { idOf, resourceNotFoundFailure, whileInUse } from '../entity.ts';
 import { list, mandatory, map, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType } from '../type.ts';

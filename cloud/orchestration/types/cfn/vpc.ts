@@ -1,7 +1,8 @@
 /** VPC types. A VPC is a network with a main router; a route table's router names its VPC. */
 import { BlockList, isIPv4 } from 'node:net';
 import { problem } from '../../template/problem.ts';
-import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isMap, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { resourceNotFoundFailure } from '../entity.ts';
 import { lookupProperty, mandatory, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';

@@ -1,5 +1,6 @@
 /** CloudFormation's wait conditions. A handle is a URL to which guests send their result. */
-import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { isMap, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { waitCondition, waitConditionHandle } from '../heat/wait-conditions.ts';
 import { inPlace, integer, mandatory, text } from '../schema.ts';
 import type { Resource, ResourceType } from '../type.ts';

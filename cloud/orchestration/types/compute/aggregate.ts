@@ -1,5 +1,6 @@
 /** Host aggregates. Their numeric ids are reused, so the stack identifies its own by UUID. */
-import { at, isEqual, mapIn, textListIn, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, mapIn, textListIn, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { driftBetween } from '../drift.ts';
 import { resourceNotFoundFailure } from '../entity.ts';
 import { inPlace, list, mandatory, map, text } from '../schema.ts';

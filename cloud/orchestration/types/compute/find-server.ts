@@ -1,6 +1,7 @@
 /** Reads a server from the compute service, and interprets its status. */
 import type { Failure } from '#common';
-import { at, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isMap, mapAt, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { inError } from '../entity.ts';
 import type { Resource } from '../type.ts';
 

@@ -1,5 +1,6 @@
 /** Key pairs and server groups. */
-import { at, isList, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, mapAt, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { checkExists, removeAt } from '../entity.ts';
 import { boolean, list, mandatory, map, number, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';

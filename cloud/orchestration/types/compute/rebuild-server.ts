@@ -3,7 +3,8 @@
  * as a replaced server would be. Until the stack commits, a return to the former image and user
  * data rebuilds from that copy.
  */
-import { at, isEqual, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { done, type Progress, type Resource, type UserDataInfo, waiting } from '../type.ts';
 import { compute } from './find-server.ts';
 import { imageServer } from './server-image.ts';

@@ -1,5 +1,6 @@
 /** Detects drift in a server's name, flavor and managed metadata. */
-import { at, isMap, type ValueMap } from '../../template/value.ts';
+import { at, isMap } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { driftBetween, pickProperties } from '../drift.ts';
 import type { Resource } from '../type.ts';
 import { serverOf } from './find-server.ts';

@@ -1,16 +1,8 @@
 /** Maps a server's `networks` to ports, at creation and in updates. */
 import { Failure } from '#common';
 import { nearestTo } from '../../resource-runtime/lookups.ts';
-import {
-  at,
-  isList,
-  isMap,
-  mapAt,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isList, isMap, mapAt, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import type { Resource } from '../type.ts';
 
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;

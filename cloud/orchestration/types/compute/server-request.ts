@@ -1,13 +1,6 @@
 /** Converts a server's properties to a compute API request. */
-import {
-  at,
-  isList,
-  isMap,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { withAgents, withInitData } from '../heat/mime.ts';
 import type { Resource } from '../type.ts';
 import { networkOf } from './server-networks.ts';

@@ -1,15 +1,6 @@
 /** `OS::Nova::Server`: creation, and resizing, rebuilding and network changes in place. */
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  mapAt,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, isList, isMap, mapAt, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { resourceNotFoundFailure, resourceNotReady } from '../entity.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { createServer } from './create-server.ts';

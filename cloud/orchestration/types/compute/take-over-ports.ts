@@ -2,7 +2,8 @@
  * A port or a fixed IP belongs to one server at a time. A replacement takes those that it names
  * from its predecessor, which keeps its other ports. A rollback takes them back.
  */
-import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, isMap, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { serverOf } from './find-server.ts';
 import { preserveVolumes } from './remove-server.ts';

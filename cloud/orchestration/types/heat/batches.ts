@@ -4,7 +4,8 @@
  */
 import { isFailure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
-import { at, isEqual, isMap, textListIn, type Value, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, isMap, textListIn } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { atLeast, integer, map, number, type Schema } from '../schema.ts';
 import { done, type NestedStack, type Progress, type Resource, waiting } from '../type.ts';
 import { convergeNested, nestedProgress } from './nested-actions.ts';

@@ -2,7 +2,8 @@
 import { stringify } from 'yaml';
 import type { Job } from '../../jobs/job.ts';
 import { limitExceeded, spendOn } from '../../template/meter.ts';
-import { at, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { numeralTag } from '../../template/yaml.ts';
 import { resourceNotFoundFailure } from '../entity.ts';
 import { anything, boolean, list, mandatory, map, oneOf, text } from '../schema.ts';

@@ -2,16 +2,8 @@
 import { configForAction, noSignal } from '../../deployments/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
 import { spendOn } from '../../template/meter.ts';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, isList, isMap, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { actionFailure, refused } from '../entity.ts';
 import { inPlace, list, mandatory, map, oneOf, type Schema, text } from '../schema.ts';
 import {

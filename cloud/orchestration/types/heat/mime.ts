@@ -1,7 +1,8 @@
 /** Multipart MIME user data, as cloud-init reads it. */
 import { createHash } from 'node:crypto';
 import { collectConfig } from '../../deployments/address.ts';
-import { textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 
 export function mimePart(config: string, subtype: Value, filename?: Value): string {
   const isAscii = Buffer.byteLength(config) === config.length;

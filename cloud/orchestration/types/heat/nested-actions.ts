@@ -3,7 +3,8 @@
 import { Failure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
 import { limitExceeded, spendOn } from '../../template/meter.ts';
-import { at, type Value } from '../../template/value.ts';
+import { at } from '../../template/value.ts';
+import type { Value } from '../../template/value-types.ts';
 import { actionFailure } from '../entity.ts';
 import {
   done,

@@ -1,15 +1,8 @@
 /** Scaling groups and policies. Members have numeric names, and the oldest are removed first. */
 import { Cron } from 'croner';
 import { requireThread } from '../../template/meter.ts';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, isList, isMap, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { atLeast, inPlace, integer, mandatory, map, number, oneOf, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import {

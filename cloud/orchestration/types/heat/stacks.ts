@@ -5,15 +5,8 @@ import { resourcesMax } from '../../template/definition.ts';
 import { replacedAll } from '../../template/functions/text.ts';
 import { isLimit, originalMessageOf, problem } from '../../template/problem.ts';
 import { readInterface, readTemplate, type Template } from '../../template/template.ts';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, isList, isMap, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import {
   anything,
   inPlace,

@@ -1,14 +1,7 @@
 /** Types without a physical resource: values, random strings, `None` and the test resource. */
 import { asBoolean, asNumber } from '../../template/parameters.ts';
-import {
-  at,
-  isMap,
-  jsonOf,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isMap, jsonOf, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { inError } from '../entity.ts';
 import {
   anything,

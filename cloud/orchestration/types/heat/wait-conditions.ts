@@ -1,6 +1,7 @@
 /** Wait conditions. A handle receives signals, and a condition waits until there are enough. */
 import { badRequest } from '../../template/problem.ts';
-import { at, isMap, jsonOf, mapIn, textOf, type Value } from '../../template/value.ts';
+import { at, isMap, jsonOf, mapIn, textOf } from '../../template/value.ts';
+import type { Value } from '../../template/value-types.ts';
 import { actionFailure, refused } from '../entity.ts';
 import { inPlace, integer, mandatory, number, text } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';

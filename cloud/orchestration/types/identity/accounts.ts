@@ -1,13 +1,6 @@
 /** Projects, roles, groups and users. */
-import {
-  at,
-  isList,
-  isMap,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isList, isMap, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { entityType, refused } from '../entity.ts';
 import { boolean, inPlace, list, mandatory, map, text } from '../schema.ts';
 import type { Resource } from '../type.ts';

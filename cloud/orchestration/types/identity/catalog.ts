@@ -1,5 +1,6 @@
 /** Domains, regions, services, endpoints and role assignments, for administrators' templates. */
-import { at, type ValueMap } from '../../template/value.ts';
+import { at } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { entityType } from '../entity.ts';
 import { boolean, inPlace, list, mandatory, map, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';

@@ -1,5 +1,6 @@
 /** Images that the image service downloads from a URL. */
-import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, isMap, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { inError, resourceNotFoundFailure, resourceNotReady } from '../entity.ts';
 import {
   boolean,

@@ -1,5 +1,6 @@
 /** Deprecated network types that older templates still use. */
-import { at, isList, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, isMap, mapAt, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { refused } from '../entity.ts';
 import { inPlace, lookupProperty, mandatory, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';

@@ -1,5 +1,6 @@
 /** Heat's FWaaS v1 types. A firewall becomes a group with one policy in both directions. */
-import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, isMap, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { type Entity, entityType, valueSpecs } from '../entity.ts';
 import { boolean, inPlace, list, mandatory, oneOf, text } from '../schema.ts';
 import type { Resource, ResourceType } from '../type.ts';

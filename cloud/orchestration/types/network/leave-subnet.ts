@@ -3,7 +3,8 @@
  * then its floating IPs follow, and only then it releases the old address. A process that resumes
  * after a crash can therefore continue at any point.
  */
-import { at, mapAt, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, mapAt, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import type { Resource } from '../type.ts';
 
 export async function leaveSubnet(resource: Resource): Promise<void> {

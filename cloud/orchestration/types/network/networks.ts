@@ -1,5 +1,6 @@
 /** Networks, subnets, routers and their interfaces. */
-import { at, isEqual, isMap, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, isMap } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { entityType, resourceNotFoundFailure, tags, valueSpecs, whileInUse } from '../entity.ts';
 import {
   boolean,

@@ -1,5 +1,6 @@
 /** Moves a port's fixed IPs to the replacement that names them, and back in a rollback. */
-import { mapAt, mapsIn, type Value, type ValueMap } from '../../template/value.ts';
+import { mapAt, mapsIn } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { done, type Progress, type Resource } from '../type.ts';
 
 export async function portOf(resource: Resource, id: string | undefined): Promise<ValueMap> {

@@ -1,14 +1,6 @@
 /** Ports, security groups and floating IPs. */
-import {
-  at,
-  isList,
-  isMap,
-  mapAt,
-  mapsIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isList, isMap, mapAt, mapsIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { entityType, tags, valueSpecs } from '../entity.ts';
 import {
   boolean,

@@ -1,5 +1,6 @@
 /** QoS policies and their rules. */
-import { at, textOf, type ValueMap } from '../../template/value.ts';
+import { at, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { entityType } from '../entity.ts';
 import {
   boolean,

@@ -1,5 +1,6 @@
 /** Extra routes of a router. */
-import { isEqual, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
+import { isEqual, mapsIn, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { inPlace, list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 

@@ -1,5 +1,6 @@
 /** Provider networks, address scopes, RBAC policies and trunks. */
-import { at, isEqual, mapsIn, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, mapsIn } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { entityType, tags } from '../entity.ts';
 import {
   boolean,

@@ -1,12 +1,6 @@
 /** Swift containers and S3 buckets. */
-import {
-  isMap,
-  mapsIn,
-  textMapIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { isMap, mapsIn, textMapIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { checkExists } from '../entity.ts';
 import { boolean, list, mandatory, map, oneOf, text } from '../schema.ts';
 import type { Resource, ResourceAction, ResourceType } from '../type.ts';

@@ -1,7 +1,8 @@
 /** Swift signals. A handle is an object's temporary URL, and each version of it is a signal. */
 import { createHmac } from 'node:crypto';
 import { Failure } from '#common';
-import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, isMap, jsonOf, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { actionFailure, refused, resourceNotFoundFailure } from '../entity.ts';
 import { integer, mandatory, number, text } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';

@@ -1,5 +1,6 @@
 /** Requests to the stack's own account in the object store. */
-import { mapsIn, textMapIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { mapsIn, textMapIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { refused } from '../entity.ts';
 import type { Resource, ServiceRequest } from '../type.ts';
 

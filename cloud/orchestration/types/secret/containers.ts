@@ -1,5 +1,6 @@
 /** Containers of the key manager: named references to secrets. */
-import { isList, isMap, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
+import { isList, isMap, mapsIn, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { list, mandatory, map, type Schema, text } from '../schema.ts';
 import { done, type ResourceType } from '../type.ts';
 import { get, keyManagerActions, service } from './references.ts';

@@ -1,5 +1,6 @@
 /** Requests for containers and orders, which are named by URL. Deletion leaves their secrets. */
-import { textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { removeAt, resourceNotFoundFailure } from '../entity.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 

@@ -1,5 +1,6 @@
 /** Secrets of the key manager. */
-import { at, textOf, type ValueMap } from '../../template/value.ts';
+import { at, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { checkExists, removeAt } from '../entity.ts';
 import { integer, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';

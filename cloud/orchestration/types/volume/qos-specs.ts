@@ -1,14 +1,6 @@
 /** QoS specs of volumes, and their association with volume types. */
-import {
-  at,
-  isList,
-  isMap,
-  textListIn,
-  textMapIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isList, isMap, textListIn, textMapIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { checkExists, idOf, removeAt, resourceNotFoundFailure } from '../entity.ts';
 import { inPlace, list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceAction, type ResourceType, waiting } from '../type.ts';

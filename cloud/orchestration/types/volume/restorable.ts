@@ -1,5 +1,6 @@
 /** Deleted volumes that can still be restored keep their volume type in use. */
-import { at, mapsIn, type Value } from '../../template/value.ts';
+import { at, mapsIn } from '../../template/value.ts';
+import type { Value } from '../../template/value-types.ts';
 import type { Resource } from '../type.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as const;

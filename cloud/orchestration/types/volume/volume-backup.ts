@@ -1,5 +1,6 @@
 /** Backs up a volume, for a stack snapshot or the `Snapshot` deletion policy. */
-import { at, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { at, mapAt, textOf } from '../../template/value.ts';
+import type { ValueMap } from '../../template/value-types.ts';
 import { inError } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 

@@ -1,16 +1,7 @@
 /** Volumes and volume attachments. */
 import { Failure } from '#common';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  mapAt,
-  textMapIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, isList, isMap, mapAt, textMapIn, textOf } from '../../template/value.ts';
+import type { Value, ValueMap } from '../../template/value-types.ts';
 import { driftBetween, pickProperties } from '../drift.ts';
 import { actionFailure, inError, resourceNotReady, retirementQuery } from '../entity.ts';
 import { boolean, inPlace, integer, lookupProperty, mandatory, map, text } from '../schema.ts';

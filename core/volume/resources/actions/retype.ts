@@ -3,7 +3,8 @@
 import Type from 'typebox';
 import type { Request } from '../../caller.ts';
 import { refuseWhileCloning } from '../../changes/readiness.ts';
-import type { Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Tx } from '../../database.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseWithoutTarget } from '../../mirrors/mirror-rules.ts';

@@ -1,6 +1,6 @@
 /** Backups as the API shows them. */
 import type { Request } from '../../caller.ts';
-import type { Db } from '../../core.ts';
+import type { Db } from '../../database.ts';
 import * as fields from '../../fields.ts';
 import { backupStatus } from '../../status/status.ts';
 import type { BackupRow } from '../../tables.ts';

@@ -16,7 +16,8 @@ import {
   scoped,
   type VolumeCaller,
 } from '../../caller.ts';
-import type { Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Tx } from '../../database.ts';
 import type { EngineBackupRecord } from '../../engine.ts';
 import { unknownAction, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';

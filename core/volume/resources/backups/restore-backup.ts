@@ -3,7 +3,8 @@
 import { restoredColumns, restoredNames } from '../../backed-up-volume.ts';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
 import { refuseWhileCloning } from '../../changes/readiness.ts';
-import type { Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Tx } from '../../database.ts';
 import { volumeFailure } from '../../failures.ts';
 import { insertVolume, refuseTooLarge } from '../../quotas.ts';
 import {

@@ -13,7 +13,8 @@ import {
   scoped,
   type VolumeCaller,
 } from '../../caller.ts';
-import type { Db, Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Db, Tx } from '../../database.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';

@@ -2,7 +2,8 @@
 
 import { findRows, insertRows } from '#core/state';
 import { callerOf, type Request } from '../../caller.ts';
-import type { Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Tx } from '../../database.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseMirror } from '../../mirrors/mirror-rules.ts';

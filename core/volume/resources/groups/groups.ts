@@ -9,7 +9,8 @@ import {
   scoped,
   type VolumeCaller,
 } from '../../caller.ts';
-import type { Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Tx } from '../../database.ts';
 import { unknownAction, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';

@@ -3,7 +3,8 @@
 import { propertyRoutes, type Route } from '#core/api';
 import { findRow } from '#core/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
-import type { Tx, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Tx } from '../../database.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { type Reader, touchRow } from '../../rows.ts';

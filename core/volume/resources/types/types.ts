@@ -12,7 +12,8 @@ import {
   scoped,
   type VolumeCaller,
 } from '../../caller.ts';
-import type { Db, VolumeCore } from '../../core.ts';
+import type { VolumeCore } from '../../core.ts';
+import type { Db } from '../../database.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';

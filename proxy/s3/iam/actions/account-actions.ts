@@ -1,8 +1,8 @@
 /** IAM: account-level actions, and empty listings of unsupported resource types. */
 import { element, optionalElement, wrap } from '../../xml/write.ts';
-import { findListedKey } from '../access-keys.ts';
 import { timeText } from '../checks.ts';
 import { IamFailure } from '../iam-failure.ts';
+import { findListedKey } from '../key-records.ts';
 import { findKeyUse } from '../key-uses.ts';
 import type { Action, Query } from '../query.ts';
 

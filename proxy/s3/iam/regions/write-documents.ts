@@ -10,7 +10,7 @@
 import { inParallel } from '#common';
 import { accountNumber } from '../../access/account-number.ts';
 import { ownerId } from '../../access/owner-id.ts';
-import { findListedKey } from '../access-keys.ts';
+import { findListedKey } from '../key-records.ts';
 import type { Collected } from './collect-changes.ts';
 import {
   type Document,

@@ -8,15 +8,12 @@ import {
   changeKey,
   checkKeyIsFree,
   deleteKey,
-  findListedKey,
   holderNameOf,
-  isAccessKey,
-  parentOf,
-  plainNameOf,
   putChosenKey,
 } from '../../iam/access-keys.ts';
 import { checkMinioPolicy } from '../../iam/checks.ts';
 import { IamFailure } from '../../iam/iam-failure.ts';
+import { findListedKey, isAccessKey, parentOf, plainNameOf } from '../../iam/key-records.ts';
 import { findKeyUse } from '../../iam/key-uses.ts';
 import { administratorArn } from '../../iam/managed-policies.ts';
 import { accessKeyOf, type Key, type KeyTerms, termsOf, type User } from '../../iam/store.ts';

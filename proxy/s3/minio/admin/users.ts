@@ -1,7 +1,8 @@
 /** `mc admin user`. A user of MinIO is an IAM user with an access key of the same name. */
 import { Type } from 'typebox';
-import { checkKeyIsFree, parentOf, putChosenKey } from '../../iam/access-keys.ts';
+import { checkKeyIsFree, putChosenKey } from '../../iam/access-keys.ts';
 import { IamFailure } from '../../iam/iam-failure.ts';
+import { parentOf } from '../../iam/key-records.ts';
 import { nameOfArn } from '../../iam/policy-arns.ts';
 import { termsOf, type User } from '../../iam/store.ts';
 import {

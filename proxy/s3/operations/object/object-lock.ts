@@ -2,7 +2,7 @@
 
 import { legalHoldField, lockModeField, lockUntilField } from '#objects';
 import { changeObject } from '../../change-object.ts';
-import { enumText } from '../../config/bucket-document.ts';
+import { enumText } from '../../config/document-fields.ts';
 import { checkHasLock, untilDate, untilSeconds } from '../../config/object-lock.ts';
 import type { Operation } from '../../context.ts';
 import type { DocumentFacts, FoundVersion } from '../../dispatch/find-object.ts';

@@ -4,6 +4,7 @@ import { isFailure } from '#common';
 import { authorField, authorFields } from '../../access/delegation.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
+import type { Configured } from '../../config/configured.ts';
 import {
   inventoriesMax,
   inventoriesOf,
@@ -12,7 +13,6 @@ import {
   renderInventory,
 } from '../../config/inventory.ts';
 import type { Operation } from '../../context.ts';
-import type { Configured } from '../../dispatch/targets.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import type { S3Request } from '../../request/request.ts';

@@ -4,13 +4,10 @@ import { type Container, containerNameOf } from '#objects';
 import { authorField, authorFields } from '../../access/delegation.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { withChanges } from '../../config/bucket-document.ts';
-import {
-  type ReplicationRule,
-  type ReplicationRules,
-  replicationDocument,
-} from '../../config/replication.ts';
+import type { Configured } from '../../config/configured.ts';
+import { type ReplicationRules, replicationDocument } from '../../config/replication.ts';
+import type { ReplicationRule } from '../../config/replication-rule.ts';
 import type { Operation, S3Services } from '../../context.ts';
-import type { Configured } from '../../dispatch/targets.ts';
 import { limitFormerRules } from '../../replication/former-rules.ts';
 import { selectionFields } from '../../replication/selection.ts';
 import { emptyReply } from '../../reply/reply.ts';

@@ -2,7 +2,7 @@
 
 import { exclusionsField, versioningOf, withVersioning } from '#objects';
 import { readDocument } from '../../body/read-document.ts';
-import { enumText } from '../../config/bucket-document.ts';
+import { enumText } from '../../config/document-fields.ts';
 import type { Operation } from '../../context.ts';
 import { parseExclusions, renderExclusions } from '../../minio/versioning-exclusions.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';

@@ -5,7 +5,8 @@
  */
 import { SimulationRun } from '../../failover/scene.ts';
 import { drive } from '../../simulation/drive.ts';
-import type { SimulationOptions, SimulationReport } from '../../simulation/simulation.ts';
+import type { SimulationReport } from '../../simulation/simulation.ts';
+import type { SimulationOptions } from '../../simulation/simulation-options.ts';
 import { type SimCluster, type SimMap, SimMember, unreachable } from './sim-member.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e'];

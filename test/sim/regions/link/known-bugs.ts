@@ -1,5 +1,5 @@
 /** Planted bugs of the link between regions. */
-import type { Bug } from '../../known-bugs.ts';
+import type { Bug } from '../../bug.ts';
 
 const bugs: readonly Bug[] = [
   {

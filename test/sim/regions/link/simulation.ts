@@ -1,7 +1,8 @@
 /** Three regions join, leave and rejoin over the real link, under faults (../DESIGN.md). */
 import { SimulationRun } from '../../failover/scene.ts';
 import { drive } from '../../simulation/drive.ts';
-import type { SimulationOptions, SimulationReport } from '../../simulation/simulation.ts';
+import type { SimulationReport } from '../../simulation/simulation.ts';
+import type { SimulationOptions } from '../../simulation/simulation-options.ts';
 import { checkConverged, checkInvariants } from './checks.ts';
 import { healRegion, linkFaults } from './faults.ts';
 import { RegionNetwork } from './network.ts';

@@ -4,7 +4,8 @@ import { includes } from '../../functions/text.ts';
 import { withPlainNumbers } from '../../json.ts';
 import { limitExceeded, requireThread, spend, spendOn } from '../../meter.ts';
 import { problem } from '../../problem.ts';
-import { at, isEqual, isList, isMap, textOf, type Value } from '../../value.ts';
+import { at, isEqual, isList, isMap, textOf } from '../../value.ts';
+import type { Value } from '../../value-types.ts';
 import { type Expression, partsOf } from '../parse.ts';
 import { listOf, order, truth, yaqlFunctions } from './functions.ts';
 

@@ -2,16 +2,8 @@
 import { includes, partsOf, spendOnSearch } from '../../functions/text.ts';
 import { spend, spendOn } from '../../meter.ts';
 import { problem } from '../../problem.ts';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  jsonOf,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../value.ts';
+import { at, isEqual, isList, isMap, jsonOf, textOf } from '../../value.ts';
+import type { Value, ValueMap } from '../../value-types.ts';
 
 export interface YaqlCall {
   readonly name: string;
