@@ -1,7 +1,7 @@
 /**
- * The MD5 of a body, which is most of an upload's processor time. Node.js hashes only on the calling
- * thread, so `startOffloadedMd5` calls its OpenSSL through koffi, which can use libuv's pool and
- * reads the chunk in place.
+ * The MD5 of a body, which is most of an upload's processor time. Node.js hashes only on the
+ * calling thread, so `startOffloadedMd5` calls its OpenSSL through koffi, which can use libuv's
+ * pool and reads the chunk in place.
  */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -11,7 +11,7 @@ import { giveBack, shareLoan } from '../lent-buffers.ts';
 import { findKoffi } from '../system/koffi.ts';
 
 export interface RunningMd5 {
-  /** Await each call before the next. A lent chunk may be given back once the call has resolved. */
+  /** Await each call before the next, and before giving a lent chunk back. */
   update(chunk: Buffer): Promise<void>;
   /** Hex. */
   digest(): Promise<string>;
@@ -29,7 +29,7 @@ const contextBytes = 92;
 
 /** Undefined before the first long body, and on a system for which koffi has no binary. */
 let openssl: ReturnType<typeof findOpenssl>;
-/** A thread receives bodies no faster than two others hash them. Beyond that it hashes them itself. */
+/** A thread receives bodies no faster than two other threads hash them. */
 let spareThreads = Math.min(2, availableParallelism() - 1);
 
 /** Hashes each long chunk in another thread, while the caller receives the next chunk. */
