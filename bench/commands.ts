@@ -18,6 +18,7 @@ import { firstStartCommand } from './scale/first-start-bench.ts';
 import { integerOption, numberOption } from './scale/number-options.ts';
 import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
 import { scaleCommand } from './scale/stores/scale-command.ts';
+import { workersCommand } from './scale/workers-command.ts';
 import { renderRows } from './table.ts';
 import { type Dialect, dialects, parseTarget, type Target } from './target.ts';
 import { transfersCommand } from './transfers/transfers-command.ts';
@@ -145,6 +146,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   program.addCommand(firstStartCommand(print));
   program.addCommand(scaleCommand(print, log));
   program.addCommand(warpCommand(print, log));
+  program.addCommand(workersCommand(print, log));
   program.addCommand(featuresCommand(print, log));
   program.addCommand(transfersCommand(print, log));
   program.addCommand(backupBenchCommand(print, log));

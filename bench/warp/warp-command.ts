@@ -1,15 +1,19 @@
 /** `pileus bench warp`: its options, its stores and its verdict. */
-import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
 import { startMinioNodes, startRustfs } from '../cluster/peers.ts';
 import { compareRows } from '../compare.ts';
-import { type LocalRun, measureLocalStores, pileusWith, type StartStore } from '../local-stores.ts';
+import {
+  type LocalRun,
+  localOptions,
+  measureLocalStores,
+  pileusWith,
+  type StartStore,
+} from '../local-stores.ts';
 import { judgeRatios, type Verdict } from '../ratios.ts';
 import type { Row } from '../result.ts';
-import { integerOption, numberOption } from '../scale/number-options.ts';
-import { concludeRows, placeOptions } from '../side-by-side.ts';
+import { integerOption } from '../scale/number-options.ts';
+import { concludeRows } from '../side-by-side.ts';
 import { findProgram } from '../transfers/stores.ts';
-import { bounds } from '../workload.ts';
 import { type MixOptions, warpMixes } from './mixes.ts';
 
 interface WarpOptions extends LocalRun, MixOptions {
@@ -29,32 +33,20 @@ The exit status is 1 if a request fails or a limit is missed. It needs curl and 
   pileus bench warp --programs ./peers/bin`;
 
 export function warpCommand(print: (text: string) => void, log: (line: string) => void) {
-  const [seconds, objects] = [numberOption(0, bounds.durationSMax), integerOption(1, 250_000)];
-  const threads = Math.min(bounds.workersMax, Math.ceil(availableParallelism() / 4));
+  const objects = integerOption(1, 250_000);
   const command = new Command('warp')
     .description("start Pileus and MinIO, and compare them in the workloads of MinIO's warp")
     .option('--only <texts...>', 'run only rows whose name contains one of these texts')
     .option('--rustfs <program>', 'also measure this program of RustFS')
-    .option('--clients <n>', 'concurrent requests', integerOption(1, bounds.concurrencyMax), 20)
-    .option(
-      '--threads <n>',
-      'load generator threads (default: a quarter of the cores)',
-      integerOption(1, bounds.workersMax),
-    )
     .option('--objects <n>', 'small objects to read; four times as many are listed', objects, 2500)
-    .option('--large-objects <n>', 'objects of 10 MiB to read', objects, 100)
-    .option('--duration <seconds>', 'measured time of each row', numberOption(0.2, 3600), 8)
-    .option('--warm-up <seconds>', 'unmeasured time before each row', seconds, 3)
-    .option('--settle <seconds>', 'shortest wait for background work around a row', seconds, 0.5)
-    .option('--rounds <n>', 'number of runs of each row', integerOption(1, 100), 1);
-  return placeOptions(command, 300)
+    .option('--large-objects <n>', 'objects of 10 MiB to read', objects, 100);
+  return localOptions(command, { clients: 20, rounds: 1 })
     .addHelpText('after', help)
-    .action(async (given: Omit<WarpOptions, 'threads'>) => {
-      const options = { threads, ...given, log };
+    .action(async (options: WarpOptions) => {
       const workloads = warpMixes(options).filter(
-        ({ name }) => given.only?.some((text) => name.includes(text)) ?? true,
+        ({ name }) => options.only?.some((text) => name.includes(text)) ?? true,
       );
-      const rows = await measureLocalStores(storesOf(options), workloads, options);
+      const rows = await measureLocalStores(storesOf(options), workloads, options, log);
       print(concludeRows(rows, judgeWarp(rows)));
     });
 }
