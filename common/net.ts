@@ -36,7 +36,7 @@ export interface Net {
  * A burst of clients that overflows the backlog has connections reset. But a waiting connection may
  * hold 128 KiB in the kernel, which counts against a memory limit.
  */
-const backlog = Math.min(4_096, Math.ceil((findMemoryLimit() ?? Infinity) / 2 ** 19));
+export const backlog = Math.min(4_096, Math.ceil((findMemoryLimit() ?? Infinity) / 2 ** 19));
 
 export const systemNet: Net = {
   connect: (address, options) =>

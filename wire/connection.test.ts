@@ -55,7 +55,11 @@ function failureOf(work: Promise<unknown>): Promise<unknown> {
 
 it('a client reconnects when its worker asks, and finishes a streamed blob on the old connection', async () => {
   const weights = Float32Array.of(1, 1);
-  const counts = { active: new Int32Array(2), streaming: new Int32Array(2) };
+  const counts = {
+    active: new Int32Array(2),
+    streaming: new Int32Array(2),
+    work: new Float64Array(2),
+  };
   const balance = new ConnectionBalance({
     counts,
     weights,

@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest';
 import { sumOf } from '../amounts.ts';
 import { VirtualClock } from '../clock.ts';
-import { ConnectionBalance, chooseWorker } from './connection-balance.ts';
+import { ConnectionBalance } from './connection-balance.ts';
 
 function processOf(weighted: readonly number[], isBusy: boolean) {
   const [clock, weights] = [new VirtualClock(), Float32Array.from(weighted)];
-  const counts = { active: new Int32Array(8), streaming: new Int32Array(8) };
+  const counts = {
+    active: new Int32Array(8),
+    streaming: new Int32Array(8),
+    work: new Float64Array(8),
+  };
   const workers = weighted.map(
     (_, self) => new ConnectionBalance({ counts, weights, self, clock, wasBusy: () => isBusy }),
   );
@@ -18,7 +22,7 @@ async function connectionsAfter(
   weighted: number[],
   { at = 0, isBusy = true } = {},
 ) {
-  const { clock, weights, counts, workers } = processOf(weighted, isBusy);
+  const { clock, workers } = processOf(weighted, isBusy);
   let clients = Array.from({ length: 32 }, () => ({ at, destroyed: false }));
   let ended = 0;
   for (let step = 0; step < 50 * seconds; step++) {
@@ -29,7 +33,8 @@ async function connectionsAfter(
       const isLast = worker?.sheds(client);
       worker?.end(client);
       ended += isLast ? 1 : 0;
-      return isLast ? { at: chooseWorker(counts, weights, step), destroyed: false } : client;
+      const accepting = workers[(step + ended) % workers.length];
+      return isLast ? { at: accepting?.choose() ?? 0, destroyed: false } : client;
     });
     await clock.advance(20);
   }
@@ -88,4 +93,22 @@ test('closed connections are not counted, and long requests count as streams', a
   worker?.end(long);
   await clock.advance(200);
   expect([sumOf(counts.active), sumOf(counts.streaming)]).toEqual([0, 0]);
+});
+
+test('a worker keeps the connections that it accepts up to its share, and passes on the rest', () => {
+  const { workers } = processOf([1, 1, 0], true);
+  const chosenBy = (worker: number) => workers[worker]?.choose();
+  expect([1, 1, 1, 1, 0, 2].map(chosenBy)).toEqual([1, 0, 1, 0, 0, 1]);
+});
+
+test('requests and their bytes count as work, and a fast transfer as a stream', async () => {
+  const { clock, counts, workers } = processOf([1], true);
+  const connection = { bytesRead: 0, bytesWritten: 0 };
+  for (const total of [81, 162]) {
+    workers[0]?.begin(connection);
+    connection.bytesWritten += 10 * 1024 * 1024;
+    workers[0]?.end(connection);
+    await clock.advance(100);
+    expect([sumOf(counts.work), sumOf(counts.streaming)]).toEqual([total, 1]);
+  }
 });

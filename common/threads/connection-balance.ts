@@ -1,8 +1,8 @@
 /**
- * Divides the connections of a process among its workers, in proportion to their weights. The main
- * thread gives a new connection to the worker that has the fewest. A busy worker with more than its
- * share of the active ones ends some after their next response, and their clients connect again. A
- * worker without weight ends all.
+ * Divides the connections of a process among its workers, in proportion to their weights. A worker
+ * keeps a connection that it has accepted if that is within its share, and otherwise passes it to the
+ * worker that has the fewest. A busy worker with more than its share of the active ones ends some
+ * after their next response, and their clients connect again. A worker without weight ends all.
  */
 import { sumOf } from '../amounts.ts';
 import type { Clock } from '../clock.ts';
@@ -11,8 +11,10 @@ import type { Clock } from '../clock.ts';
 export interface ConnectionCounts {
   /** Connections with a recent request. */
   readonly active: Int32Array;
-  /** Those of them that have been in one request for a whole interval. */
+  /** Those of them that were in one request for a whole interval, or transferred much in it. */
   readonly streaming: Int32Array;
+  /** Requests and their bytes so far, in units of a small request. */
+  readonly work: Float64Array;
 }
 
 export interface BalanceParts {
@@ -26,26 +28,23 @@ export interface BalanceParts {
 
 interface Connection {
   readonly destroyed?: boolean;
+  readonly bytesRead?: number;
+  readonly bytesWritten?: number;
 }
 
 const checkMs = 100;
-
-/** Counts the new connection. `turn` rotates among equal workers. */
-export function chooseWorker({ active }: ConnectionCounts, weights: Float32Array, turn: number) {
-  let [best, least] = [0, Number.POSITIVE_INFINITY];
-  for (let step = 0; step < weights.length; step++) {
-    const worker = (turn + step) % weights.length;
-    const load = (Atomics.load(active, worker) + 1) / (weights[worker] ?? 0);
-    if (load < least) [best, least] = [worker, load];
-  }
-  Atomics.add(active, best, 1);
-  return best;
-}
+/** Transferring this much costs about as much as a small request. */
+const bytesPerRequest = 128 * 1024;
+/** In one interval. Small requests do not reach it. */
+const streamingBytes = 4 * 1024 * 1024;
 
 export class ConnectionBalance {
   private readonly parts: BalanceParts;
   /** Connections with a request since the last check. */
   private readonly active = new Map<Connection, 'begun' | 'lasting' | 'ended'>();
+  /** The bytes of each connection that have been counted as work. */
+  private readonly counted = new WeakMap<Connection, number>();
+  private turn = 0;
   private isLooking = false;
   private excess = 0;
 
@@ -57,7 +56,19 @@ export class ConnectionBalance {
     return this.parts.weights[this.parts.self] === 0;
   }
 
+  /** The worker for a connection that this one has accepted. Counts the connection there. */
+  choose(): number {
+    const { counts, weights, self } = this.parts;
+    const own = Atomics.load(counts.active, self);
+    const keeps = own < this.shareOf(sumOf(counts.active) + 1);
+    const worker = keeps ? self : leastLoaded(counts, weights, this.turn++);
+    Atomics.add(counts.active, worker, 1);
+    if (worker === self) this.look();
+    return worker;
+  }
+
   begin(connection: Connection): void {
+    this.addWork(1);
     this.active.set(connection, 'begun');
     this.look();
   }
@@ -74,7 +85,7 @@ export class ConnectionBalance {
     if (this.active.has(connection)) this.active.set(connection, 'ended');
   }
 
-  /** Publishes the counts until no connection is active, and so corrects `chooseWorker`'s. */
+  /** Publishes the counts until no connection is active, and so corrects those of `choose`. */
   look(): void {
     if (this.isLooking) return;
     this.isLooking = true;
@@ -82,24 +93,55 @@ export class ConnectionBalance {
   }
 
   private check(): void {
-    const { counts, weights, self, wasBusy } = this.parts;
+    const { counts, self, wasBusy } = this.parts;
     let [own, streaming] = [0, 0];
     for (const [connection, state] of this.active) {
       // A client that connects for each request is still one client.
       if (connection.destroyed !== true) own += 1;
-      if (state === 'lasting') streaming += 1;
+      const bytes = this.takeBytes(connection);
+      this.addWork(bytes / bytesPerRequest);
+      if (state === 'lasting' || bytes >= streamingBytes) streaming += 1;
       if (state === 'ended') this.active.delete(connection);
       else this.active.set(connection, 'lasting');
     }
     Atomics.store(counts.active, self, own);
     Atomics.store(counts.streaming, self, streaming);
-    const fair = (sumOf(counts.active) * (weights[self] ?? 0)) / sumOf(weights);
-    // Without a tolerance of 10 %, large numbers of connections would never settle.
-    const share = Math.floor(1.1 * Math.ceil(fair));
-    // With fewer connections than workers, every share is small. Moving one would gain nothing.
-    const isRelieved = fair < 0.5 && sumOf(counts.active) >= sumOf(weights);
-    this.excess = wasBusy() ? Math.max(0, Math.ceil((own - (isRelieved ? 0 : share)) / 2)) : 0;
+    const share = this.shareOf(sumOf(counts.active));
+    this.excess = wasBusy() ? Math.max(0, Math.ceil((own - share) / 2)) : 0;
     this.isLooking = false;
     if (own > 0 || this.active.size > 0) this.look();
   }
+
+  /** The most of the process's connections that this worker should have. */
+  private shareOf(connections: number): number {
+    const { weights, self } = this.parts;
+    const fair = (connections * (weights[self] ?? 0)) / sumOf(weights);
+    // With fewer connections than workers, every share is small. Moving one would gain nothing.
+    if (fair < 0.5 && connections >= sumOf(weights)) return 0;
+    // Without a tolerance of 10 %, large numbers of connections would never settle.
+    return Math.floor(1.1 * Math.ceil(fair));
+  }
+
+  private takeBytes(connection: Connection): number {
+    const bytes = (connection.bytesRead ?? 0) + (connection.bytesWritten ?? 0);
+    const before = this.counted.get(connection) ?? 0;
+    this.counted.set(connection, bytes);
+    return Math.max(0, bytes - before);
+  }
+
+  private addWork(units: number): void {
+    const { counts, self } = this.parts;
+    counts.work[self] = (counts.work[self] ?? 0) + units;
+  }
+}
+
+/** `turn` rotates among equal workers. */
+function leastLoaded({ active }: ConnectionCounts, weights: Float32Array, turn: number) {
+  let [best, least] = [0, Number.POSITIVE_INFINITY];
+  for (let step = 0; step < weights.length; step++) {
+    const worker = (turn + step) % weights.length;
+    const load = (Atomics.load(active, worker) + 1) / (weights[worker] ?? 0);
+    if (load < least) [best, least] = [worker, load];
+  }
+  return best;
 }

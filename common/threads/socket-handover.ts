@@ -1,12 +1,12 @@
 /**
- * Passes accepted connections to another thread, as duplicated file descriptors. Only the main
- * thread binds an address, so a worker can come and go without resetting a waiting connection, as
- * closing a listener with `SO_REUSEPORT` would.
+ * Shares listeners and connections among threads, as duplicated file descriptors. All threads accept
+ * from the one socket that the main thread has bound, so a worker can come and go without resetting
+ * a waiting connection, as closing a listener with `SO_REUSEPORT` would.
  */
 import { closeSync } from 'node:fs';
-import { type Server, Socket } from 'node:net';
+import { createServer, type Server, Socket } from 'node:net';
 import { Failure } from '../failure.ts';
-import { type Address, listenerAt, type Net, renderAddress, systemNet } from '../net.ts';
+import { type Address, backlog, listenerAt, type Net, renderAddress, systemNet } from '../net.ts';
 import { loadKoffi } from '../system/koffi.ts';
 
 /** `F_DUPFD_CLOEXEC`: child processes must not inherit the copy. */
@@ -19,13 +19,21 @@ let socketpair: typeof fcntl;
  * `new Socket({ fd })`. Undefined, with the socket untouched, if it has none or none is left.
  */
 export function detachSocket(socket: Socket): number | undefined {
-  const fd: unknown = Reflect.get(socket, '_handle')?.fd;
-  if (typeof fd !== 'number' || fd < 0) return undefined;
+  const copy = copyDescriptorOf(socket);
+  if (copy !== undefined) socket.destroy();
+  return copy;
+}
+
+/** Undefined if it has no descriptor, or none is left. */
+function copyDescriptorOf(open: Socket | Server): number | undefined {
+  const fd: unknown = Reflect.get(open, '_handle')?.fd;
+  return typeof fd === 'number' && fd >= 0 ? duplicate(fd) : undefined;
+}
+
+function duplicate(fd: number): number | undefined {
   fcntl ??= loadKoffi().load(null).func('int fcntl(int, int, ...)');
   const copy = Number(fcntl(fd, duplicateCommand, 'int', 0));
-  if (copy < 0) return undefined;
-  socket.destroy();
-  return copy;
+  return copy < 0 ? undefined : copy;
 }
 
 /** The socket closes the descriptor when it is destroyed. */
@@ -48,20 +56,54 @@ export function socketPair(): readonly [number, number] {
   return [near, far];
 }
 
-/** Offers the new connections of this thread's listener to `take`, which is true if it took one. */
-export function divertConnections(address: Address, take: (socket: Socket) => boolean): () => void {
-  const server = listenerAt(address);
-  const emit = server.emit.bind(server);
-  const isTaken = (socket: unknown) =>
-    // A server emits a connection again after it has read a prefix of it.
-    socket instanceof Socket && socket.bytesRead === 0 && take(socket);
-  const divert = (event: string, ...values: unknown[]) =>
-    (event === 'connection' && isTaken(values[0])) || emit(event, ...values);
-  Object.assign(server, { emit: divert });
-  return () => void Reflect.deleteProperty(server, 'emit');
+/**
+ * Decides on a new connection, and is true if it took the connection. `detach` gives the descriptor
+ * for another thread, or undefined if the connection must stay.
+ */
+export type TakeConnection = (detach: () => number | undefined) => boolean;
+
+/** The main thread's end of a listener that workers share. */
+export interface DivertedListener {
+  /** A descriptor for `HandoverNet.share`. Undefined if none is left. */
+  copy(): number | undefined;
+  /** Serves a connection that a worker has accepted. */
+  accept(fd: number): void;
+  close(): void;
 }
 
-/** The network of a worker. Its servers bind nothing, and get their connections from `accept`. */
+/** Offers the new connections of this thread's listener to `take`. */
+export function divertConnections(address: Address, take: TakeConnection): DivertedListener {
+  const server = listenerAt(address);
+  const emit = server.emit.bind(server);
+  let isAdopting = false;
+  const isTaken = (socket: unknown) =>
+    // A server emits a connection again after it has read a prefix of it.
+    socket instanceof Socket && socket.bytesRead === 0 && take(() => detachSocket(socket));
+  const divert = (event: string, ...values: unknown[]) =>
+    (event === 'connection' && !isAdopting && isTaken(values[0])) || emit(event, ...values);
+  Object.assign(server, { emit: divert });
+  return {
+    copy: () => copyDescriptorOf(server),
+    accept: (fd) => {
+      isAdopting = true;
+      try {
+        adopt(server.listening ? server : undefined, pausedSocketOn(fd), server.maxConnections);
+      } finally {
+        isAdopting = false;
+      }
+    },
+    close: () => void Reflect.deleteProperty(server, 'emit'),
+  };
+}
+
+/** A worker's end of a shared listener. */
+export interface SharedListener {
+  /** While it does not accept, the other threads do. */
+  setAccepting(isAccepting: boolean): void;
+  close(): void;
+}
+
+/** The network of a worker. Its servers bind nothing, and get connections from `share` and `accept`. */
 export class HandoverNet implements Net {
   readonly connect = systemNet.connect;
   readonly connectTls = systemNet.connectTls;
@@ -88,26 +130,69 @@ export class HandoverNet implements Net {
   }
 
   accept(address: Address, fd: number): void {
+    this.serve(address, pausedSocketOn(fd));
+  }
+
+  /** Takes over `fd`, a copy of the main thread's listener. */
+  share(address: Address, fd: number, take: TakeConnection): SharedListener {
+    let acceptor: Server | undefined;
+    const accepted = (socket: Socket) => {
+      if (!take(() => detachSocket(socket))) this.serve(address, socket);
+    };
+    const stop = () => {
+      acceptor?.close();
+      acceptor = undefined;
+    };
+    const start = () => {
+      const copy = duplicate(fd);
+      if (copy === undefined) return;
+      // Without descriptors an accept fails in the main thread too, whose server reports it.
+      acceptor = createServer({ noDelay: true, pauseOnConnect: true }, accepted)
+        .on('error', () => {})
+        .listen({ fd: copy }, backlog);
+    };
+    return {
+      setAccepting: (isAccepting) => {
+        if (!isAccepting) stop();
+        else if (acceptor === undefined) start();
+      },
+      close: () => {
+        stop();
+        closeSync(fd);
+      },
+    };
+  }
+
+  private serve(address: Address, socket: Socket): void {
     const server = this.servers.get(renderAddress(address));
-    if (server === undefined || countConnection(server, 0) > server.maxConnections) {
-      server?.emit('drop');
-      new Socket({ fd }).destroy();
-      return;
-    }
-    const allowHalfOpen = Reflect.get(server, 'allowHalfOpen') === true;
-    const pauseOnCreate = Reflect.get(server, 'pauseOnConnect') === true;
-    const options = { fd, allowHalfOpen, pauseOnCreate, readable: true, writable: true };
-    const socket = new Socket(options);
-    countConnection(server, 1);
-    Object.assign(socket, { server, _server: server });
     this.sockets.add(socket.once('close', () => this.sockets.delete(socket)));
-    server.emit('connection', socket);
+    // One more for the connection that `listen` counts.
+    adopt(server, socket, (server?.maxConnections ?? Infinity) + 1);
   }
 
   /** Ends the connections to an address that this machine has given up. */
   dropAt(host: string): void {
     for (const socket of this.sockets) if (socket.localAddress === host) socket.destroy();
   }
+}
+
+function pausedSocketOn(fd: number): Socket {
+  const options = { fd, pauseOnCreate: true, readable: true, writable: true };
+  return new Socket(options);
+}
+
+/** Gives a paused socket to a server, as if the server had accepted it. */
+function adopt(server: Server | undefined, socket: Socket, connectionsMax: number): void {
+  if (server === undefined || countConnection(server, 0) >= connectionsMax) {
+    server?.emit('drop');
+    socket.destroy();
+    return;
+  }
+  countConnection(server, 1);
+  const allowHalfOpen = Reflect.get(server, 'allowHalfOpen') === true;
+  Object.assign(socket, { server, _server: server, allowHalfOpen });
+  server.emit('connection', socket);
+  if (Reflect.get(server, 'pauseOnConnect') !== true) socket.resume();
 }
 
 /** As Node.js counts an accepted socket, so that closing the server waits for it. */

@@ -50,7 +50,7 @@ export interface WorkerThreads extends WorkerShare {
   /** Keeps a worker running and active, with its slice ready, until the result is called. */
   hold(worker: number): Promise<() => void>;
   /** Divides a listener's new connections among the serving workers, until the result is called. */
-  spread(address: Address, kind: ConnectionKind): () => void;
+  spread(address: Address, kind: ConnectionKind): Promise<() => Promise<void>>;
   /** As JSON, of all workers but the main thread. */
   metrics(): Promise<string[]>;
 }

@@ -18,6 +18,7 @@ import type { RunningMd5 } from '#common/crypto/md5';
 import type { Mapping } from '#common/memory/aligned-region';
 import type { MachineTime } from '#common/system/machine-time';
 import type { ConnectionCounts } from '#common/threads/connection-balance';
+import type { DivertedListener, TakeConnection } from '#common/threads/socket-handover';
 import type { ThreadTransport } from '#common/threads/thread-calls';
 import type { CheckedTime } from '#common/time/timeline';
 import type { MachineLoad } from '#core/dashboard/history/machine-load';
@@ -93,11 +94,8 @@ export interface Threads {
   link(one: number, other: number): void;
   /** After that thread has ended. */
   disconnect(worker: number): void;
-  /**
-   * Offers the new connections of a listener to `take`, until the result is called. `detach` gives
-   * the descriptor that a worker accepts, or undefined if the connection must stay.
-   */
-  divert(address: Address, take: (detach: () => number | undefined) => boolean): () => void;
+  /** Offers the new connections of a listener to `take`. */
+  divert(address: Address, take: TakeConnection): DivertedListener;
   close(): void;
 }
 

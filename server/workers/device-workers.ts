@@ -45,7 +45,7 @@ export async function serveFromWorkers(
         leave: (worker) => worker.closeDeviceServer(),
       }),
     );
-    others.add(workers.spread(address, 'devices'));
+    others.add(await workers.spread(address, 'devices'));
   }
   return async () => {
     server.endStale();

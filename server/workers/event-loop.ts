@@ -21,6 +21,28 @@ export function watchUtilization({ clock, busyMs }: ThreadLoad): () => number {
 }
 
 /**
+ * The result gives the cores that further workers could use, which other programs and a quota both
+ * limit. It is 0 for the first second of a load.
+ */
+export function watchIdleCores(
+  machine: Pick<Machine, 'clock' | 'cores' | 'readLoad'>,
+): (serving: number) => number {
+  let last = { atMs: Number.NEGATIVE_INFINITY, idleMs: 0, cores: 0 };
+  return (serving) => {
+    const atMs = machine.clock.monotonicMs();
+    const elapsedMs = atMs - last.atMs;
+    if (elapsedMs >= sampleMsMin) {
+      const { totalMs, busyMs } = machine.readLoad();
+      const idleMs = totalMs - busyMs;
+      // Some systems report no times.
+      const cores = totalMs === 0 ? machine.cores : (idleMs - last.idleMs) / elapsedMs;
+      last = { atMs, idleMs, cores: elapsedMs > 2 * sampleMsMin ? 0 : cores };
+    }
+    return Math.min(last.cores, machine.cores - serving);
+  };
+}
+
+/**
  * Called once in each thread. The result resolves when every thread has had a turn, with whether
  * one of them is saturated. Concurrent callers share a round.
  */

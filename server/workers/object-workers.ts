@@ -145,7 +145,7 @@ export class ObjectWorkers implements RingFollower {
       await replace(tls.pair);
     }
     for (const service of ['s3', 'swift'] as const)
-      others.add(workers.spread(movedAddressOf(baseAddress, service, settings.api), 'http'));
+      others.add(await workers.spread(movedAddressOf(baseAddress, service, settings.api), 'http'));
     return handlers;
   }
 

@@ -12,15 +12,15 @@ import { createStores } from './create-stores.ts';
 import { deviceWorkerCalls } from './device-workers.ts';
 import { offerCollection, recallLoans } from './recall-loans.ts';
 import { type ObjectsStart, offerCalls, type WorkerCalls } from './worker-calls.ts';
-import { workerShare } from './worker-connections.ts';
+import { connectionCalls, workerShare } from './worker-connections.ts';
 import { meterWorker } from './worker-metrics.ts';
 
 /** What a worker takes from the thread that it runs in. */
 export interface WorkerThread
   extends Pick<WorkerCalls, 'connect' | 'disconnect' | 'disownMappings' | 'watchIdleMemory'> {
   readonly transport: ThreadTransport;
-  /** Its servers get their connections from the main thread. */
-  readonly net: Net & Pick<HandoverNet, 'connections' | 'accept' | 'dropAt'>;
+  /** Its servers bind nothing, and share the main thread's listeners. */
+  readonly net: Net & Pick<HandoverNet, 'connections' | 'accept' | 'share' | 'dropAt'>;
   /** The threads that can read this one's memory. */
   borrowers(): readonly number[];
 }
@@ -69,10 +69,7 @@ export function runWorker(
       net.connections === 0 &&
       (await areLoansReturned(borrowers())) &&
       !Array.from({ length: threads.count }).some((_, worker) => threads.isWaitingFor(worker)),
-    accept: async (address, kind, fd) => {
-      workers.balances[kind].look();
-      net.accept(address, fd);
-    },
+    ...connectionCalls(workers, net),
     dropConnectionsAt: async (host) => net.dropAt(host),
     loadObjects: async () => void (await loadObjects()),
     metrics: () => metricsAsText(metrics),

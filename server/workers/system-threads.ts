@@ -12,7 +12,7 @@ import {
   SharedTransport,
   type ThreadMemory,
 } from '#common/threads/shared-transport';
-import { detachSocket, divertConnections } from '#common/threads/socket-handover';
+import { divertConnections } from '#common/threads/socket-handover';
 import type { Threads, WorkerStart } from '../process/machine.ts';
 import { checkAddressSpace } from './worker-count.ts';
 
@@ -62,8 +62,7 @@ export function openSystemThreads(count: number): Threads | undefined {
       workers.delete(worker);
       transport.disconnect(worker);
     },
-    divert: (address, take) =>
-      divertConnections(address, (socket) => take(() => detachSocket(socket))),
+    divert: divertConnections,
     close: () => transport.close(),
   };
 }

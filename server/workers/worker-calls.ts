@@ -42,7 +42,13 @@ export interface WorkerCalls {
   isWaitingFor(worker: number): Promise<boolean>;
   /** It has no connection and no pending call, and lends no memory. */
   isSettled(): Promise<boolean>;
+  /** Takes over a connection that another worker has accepted. The main thread offers this too. */
   accept(address: Address, kind: ConnectionKind, fd: number): Promise<void>;
+  /** Takes over a copy of the main thread's listener, and accepts from it while serving. */
+  shareListener(address: Address, kind: ConnectionKind, fd: number): Promise<void>;
+  closeSharedListener(address: Address): Promise<void>;
+  /** Starts or stops accepting. Afterwards it passes no connection to a worker without weight. */
+  followWeights(): Promise<void>;
   /** Ends the connections to a cluster's shared address. */
   dropConnectionsAt(host: string): Promise<void>;
   loadObjects(): Promise<void>;

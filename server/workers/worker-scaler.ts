@@ -19,17 +19,22 @@ import type { WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { SharedCounters } from '../process/machine.ts';
 import { prepareSlices } from './prepare-slices.ts';
-import { nextWeights, type Scaling, type ScalingLimits } from './scaling.ts';
+import type { Load, Scaling, ScalingLimits } from './scaling.ts';
+import { nextWeights } from './weights.ts';
 import type { WorkerPool } from './worker-pool.ts';
 
-export interface ScalerParts extends Omit<ScalingLimits, 'cores'> {
+export interface ScalerParts extends ScalingLimits {
   readonly scaling: Pick<Scaling, 'next'>;
   readonly pool: WorkerPool;
   readonly stores: WorkerStores;
   readonly counters: SharedCounters;
   readonly clock: Clock;
   readonly log: Logger;
-  hasBackgroundLoad(): boolean;
+  /** The names of the background jobs that are running. */
+  runningJobs(): string[];
+  idleCores(serving: number): number;
+  /** Called when a worker has begun or ceased to serve. */
+  servingChanged(): void;
 }
 
 const sampleMs = 250;
@@ -39,6 +44,9 @@ const samplesPerWeighing = 3;
 const placeRetryMs = 5000;
 const placeWaitMsMax = 2000;
 const startRetryMs = 30_000;
+
+/** These run for most of the time, and take little of it. */
+const lightJobs = new Set(['scrub', 'deletion queue', 'usage']);
 
 const startWork = {
   name: 'start of workers',
@@ -60,7 +68,7 @@ export class WorkerScaler {
   private readonly activeMs: number[];
   private serving = 1;
   private wanted: number;
-  private window: number[][] = [];
+  private window: (readonly number[])[] = [];
   private nextPlaceMs = 0;
   private nextStartMs = 0;
   private nextPrepareMs = 0;
@@ -110,16 +118,13 @@ export class WorkerScaler {
 
   /** True if the process has no load. */
   private step(): boolean {
-    const { pool, clock, counters, hasBackgroundLoad } = this.parts;
+    const { pool, clock } = this.parts;
     const nowMs = clock.monotonicMs();
-    const utilizations = pool.takeUtilizations().slice(0, this.serving);
-    const clients = sumOf(counters.http.active);
-    const background = clients > 0 && hasBackgroundLoad() ? 2 : 0;
-    const streams = sumOf(counters.http.streaming) + sumOf(counters.devices.active) + background;
+    const load = this.takeLoad();
     if (this.growing === undefined) {
-      this.wanted = this.parts.scaling.next({ utilizations, clients, streams }, nowMs);
+      this.wanted = this.parts.scaling.next(load, nowMs);
       if (this.wanted < this.serving) this.serve(this.wanted);
-      else if (this.wanted === this.serving) this.weigh(utilizations);
+      else if (this.wanted === this.serving) this.weigh(load.utilizations);
       else if (nowMs < this.nextStartMs) this.wanted = this.serving;
       else this.growing = this.inBackground(this.grow(), 'growing');
     }
@@ -128,7 +133,25 @@ export class WorkerScaler {
     if (nowMs >= this.nextPlaceMs && !this.parts.stores.isPlaced) void this.place();
     if (nowMs >= Math.max(this.nextStartMs, this.nextPrepareMs)) this.prepare(pool.threads.active);
     this.endUnused(nowMs);
-    return clients + streams === 0;
+    return load.clients + load.streams === 0;
+  }
+
+  private takeLoad(): Load {
+    const { pool, counters, runningJobs, idleCores } = this.parts;
+    const { http, devices } = counters;
+    const utilizations = pool.takeUtilizations().slice(0, this.serving);
+    const clients = sumOf(http.active);
+    const jobs = clients > 0 ? runningJobs() : [];
+    const background = jobs.some((name) => !lightJobs.has(name)) ? 2 : 0;
+    const streams = sumOf(http.streaming) + sumOf(devices.active) + background;
+    return {
+      utilizations,
+      clients,
+      streams,
+      work: sumOf(http.work) + sumOf(devices.work),
+      idleCores: clients + streams > 1 ? idleCores(this.serving) : 0,
+      isSettling: this.preparing !== undefined || jobs.includes('resharding'),
+    };
   }
 
   private async grow(): Promise<void> {
@@ -190,9 +213,10 @@ export class WorkerScaler {
     log.info({ workers, before: this.serving }, 'changed the number of serving workers');
     this.serving = workers;
     this.window = [];
+    this.parts.servingChanged();
   }
 
-  private weigh(utilizations: number[]): void {
+  private weigh(utilizations: readonly number[]): void {
     if (this.serving === 1 || this.window.push(utilizations) < samplesPerWeighing) return;
     const samples = this.window.splice(0);
     const means = utilizations.map(

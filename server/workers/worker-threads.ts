@@ -19,11 +19,12 @@ import { createMemoryBudget } from '../memory-budget.ts';
 import type { ServerContext, WorkerThreads } from '../process/context.ts';
 import type { SharedCounters } from '../process/machine.ts';
 import { createStores } from './create-stores.ts';
+import { watchIdleCores } from './event-loop.ts';
 import { createDiskTable } from './process-disks.ts';
 import { offerCollection } from './recall-loans.ts';
 import { cycling, Scaling } from './scaling.ts';
 import type { WorkerCalls } from './worker-calls.ts';
-import { spreadConnections, workerShare } from './worker-connections.ts';
+import { SharedListeners, workerShare } from './worker-connections.ts';
 import { workerCount, workersMin } from './worker-count.ts';
 import { meterWorker, meterWorkerStates } from './worker-metrics.ts';
 import { WorkerPool } from './worker-pool.ts';
@@ -36,9 +37,6 @@ export interface WorkersOptions {
   readonly deviceIds?: readonly number[];
   readonly shrinksCaches?: boolean;
 }
-
-/** These run for most of the time, and take little of it. */
-const lightJobs = new Set(['scrub', 'deletion queue', 'usage']);
 
 /** Returns the process's context, which with a single worker is the given one. */
 export async function startWorkers(
@@ -79,23 +77,23 @@ export async function startWorkers(
     leave: async (_, number) => stores.leave(number),
   });
   opened.add(async () => void (await pool.each((worker: WorkerCalls) => worker.flushLog())));
+  const share = workerShare(threads, counters, machine);
+  const listeners = new SharedListeners(share, pool, group);
   const { workerIdleMs: idleMs, workerCycleMs } = settings.cloud;
   const limits = { workersMax: count, workersMin: workersMin(settings, count), idleMs };
   const scaler = new WorkerScaler({
     ...limits,
     scaling:
-      workerCycleMs > 0
-        ? cycling(count, workerCycleMs, context.random)
-        : new Scaling({ ...limits, cores: machine.cores }),
+      workerCycleMs > 0 ? cycling(count, workerCycleMs, context.random) : new Scaling(limits),
     pool,
     stores,
     counters,
     clock,
     log,
-    hasBackgroundLoad: () =>
-      context.work.jobs
-        .list()
-        .some(({ name, state }) => state === 'running' && !lightJobs.has(name)),
+    runningJobs: () =>
+      context.work.jobs.list().flatMap(({ name, state }) => (state === 'running' ? name : [])),
+    idleCores: watchIdleCores(machine),
+    servingChanged: () => listeners.followWeights(),
   });
   await scaler.start(opened);
   meterWorkerStates(context.metrics, () => ({
@@ -104,7 +102,6 @@ export async function startWorkers(
     active: threads.active,
     serving: counters.weights.filter((weight) => weight > 0).length,
   }));
-  const share = workerShare(threads, counters, machine);
   const workers: WorkerThreads = {
     ...share,
     stores,
@@ -114,7 +111,7 @@ export async function startWorkers(
       scaler.devices = devices;
     },
     hold: (worker) => scaler.hold(worker),
-    spread: (address, kind) => spreadConnections({ ...share, divert: group.divert }, address, kind),
+    spread: (address, kind) => listeners.spread(address, kind),
     metrics: () => pool.metrics(),
   };
   return { ...context, memoryBudget, workers };
@@ -125,6 +122,7 @@ function createCounters(workers: number, processId: string): SharedCounters {
   const counts = () => ({
     active: new Int32Array(memory(workers)),
     streaming: new Int32Array(memory(workers)),
+    work: new Float64Array(memory(2 * workers)),
   });
   return {
     objects: sharedByWorkers(processId),

@@ -44,11 +44,12 @@ async function expectStored(): Promise<void> {
   expect(listed.map(([, key]) => `/busy/${key}`)).toEqual(paths.sort());
 }
 
-async function restartWith(workers: number, serving = workers): Promise<void> {
+async function restartWith(workers: number, workerCycleMs = 0): Promise<void> {
   const file = join(cloud.data, 'settings.yaml');
   const settings = parse(fs.readFileSync(file, 'utf8'));
-  const proxy = { ...settings.proxy, httpWorkersMin: serving - 1 };
-  fs.writeFileSync(file, stringify({ ...settings, cloud: { workers, workerIdleMs: 0 }, proxy }));
+  const proxy = { ...settings.proxy, httpWorkersMin: workerCycleMs > 0 ? 0 : workers - 1 };
+  const own = { workers, workerIdleMs: 0, workerCycleMs };
+  fs.writeFileSync(file, stringify({ ...settings, cloud: own, proxy }));
   s3.close();
   await cloud.restart();
   s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
@@ -187,46 +188,44 @@ test('metrics add up over the workers, with one line for each device', async () 
   expect(await metric(/^pileus_device_rows/)).toBeGreaterThan(stored.size);
 });
 
-test('workers start under load at the API port, end after it, and lose no data and no count', async () => {
+test('workers come and go under load at the API port, and lose no request, data or count', async () => {
   await cloud.down();
-  await restartWith(4, 1);
+  await restartWith(4, 3000);
   const { identity } = cloud.info.endpoints;
   const lists = /^pileus_s3_requests_total\{operation="ListObjectsV2"/;
   const admin = await cloud.session();
   const catalogUrl = `${new URL(identity).origin}/object-store${new URL(admin.url).pathname}`;
   const headers = { 'x-auth-token': admin.token };
-  const get = async (url: string) => {
-    const response = await fetch(url, { headers });
+  const get = async (url: string, sent: Record<string, string>) => {
+    const response = await fetch(url, { headers: sent });
     await response.arrayBuffer();
     return response.status;
   };
-  let listings = 0;
-  for (const round of ['first', 'second']) {
-    // Reading all objects at once can itself start workers.
-    expect(await workersThatAre('running')).toBe(1);
-    await expectStored();
-    let isLoaded = true;
-    const load = onAll(async () => {
-      while (isLoaded) expect(await get(`${catalogUrl}/busy?format=xml`)).toBe(200);
-    });
-    const underLoad = async () => {
-      await until(async () => expect(await workersThatAre('serving')).toBe(4));
+  let [listings, isLoaded] = [0, true];
+  const load = onAll(async (lane) => {
+    // Half of the clients connect for each request, so some connect while a worker stops accepting.
+    const own = lane % 2 === 0 ? headers : { ...headers, connection: 'close' };
+    while (isLoaded) expect(await get(`${catalogUrl}/busy?format=xml`, own)).toBe(200);
+  });
+  const underLoad = async () => {
+    for (const round of ['first', 'second']) {
+      await until(async () => expect(await workersThatAre('serving')).toBeGreaterThan(1));
       await write(round);
       await expectStored();
-      expect(new Set(await onAll(() => get(identity))), 'other services answer too').toEqual(
-        new Set([200]),
-      );
-    };
-    // A load that outlived a failure would starve the remaining tests.
-    const endLoad = () => {
-      isLoaded = false;
-    };
-    await Promise.all([load, underLoad().finally(endLoad)]).finally(endLoad);
-    listings += 2;
-    s3.close();
-    await until(async () => expect(await workersThatAre('running')).toBe(1));
-    expect(await metric(lists)).toBe(listings);
-  }
+      listings += 1;
+      const others = await onAll(() => get(identity, headers));
+      expect(new Set(others), 'other services answer too').toEqual(new Set([200]));
+      await until(async () => expect(await workersThatAre('serving')).toBe(1));
+    }
+  };
+  // A load that outlived a failure would starve the remaining tests.
+  const endLoad = () => {
+    isLoaded = false;
+  };
+  await Promise.all([load, underLoad().finally(endLoad)]).finally(endLoad);
+  s3.close();
+  await until(async () => expect(await workersThatAre('running')).toBe(1));
+  expect(await metric(lists)).toBe(listings);
 });
 
 test('acknowledged data survives kill -9, and opens with fewer workers', async () => {

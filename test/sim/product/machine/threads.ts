@@ -40,7 +40,7 @@ export function simulatedThreads(process: Process, count: number, start: () => T
       };
       runWorker(worker, thread.machine, {
         transport: transportOf(worker.self, thread),
-        net: Object.assign(thread.net, { accept, dropAt: () => {} }),
+        net: Object.assign(thread.net, { accept, share: unshared, dropAt: () => {} }),
         borrowers: () => [],
         connect: nothing,
         disconnect: nothing,
@@ -59,10 +59,15 @@ export function simulatedThreads(process: Process, count: number, start: () => T
           return lastDescriptor;
         }),
       );
-      return () => void main.net.diversions.delete(key);
+      const close = () => void main.net.diversions.delete(key);
+      return { copy: () => undefined, accept: unshared, close };
     },
     close: () => {},
   };
+}
+
+function unshared(): never {
+  throw new Error('In the simulation, only the main thread accepts connections');
 }
 
 /** Usually faster than the network, with rare long delays for a busy receiver. */
