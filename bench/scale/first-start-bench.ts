@@ -65,7 +65,7 @@ async function storesOf(root: string, options: Options): Promise<Store[]> {
   const minio = findProgram('minio', options.programs, 'first-start');
   const packer = join(import.meta.dirname, '../../tools/release/tarball.sh');
   const tarball = resolve(options.package ?? (await runProgram([packer, root])).trim());
-  await runProgram(['npm', 'install', '--no-audit', '--no-fund', '--prefix', root, tarball]);
+  await runProgram(['npm', 'install', '--ignore-scripts', '--no-audit', '--prefix', root, tarball]);
   const launcher = join(root, 'node_modules/.bin/pileus');
   const { portBase } = options;
   const pileus = (name: string, cacheOf: (folder: string) => string): Store => {

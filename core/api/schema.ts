@@ -3,12 +3,9 @@ import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 import type { TSchema } from 'typebox';
 import { patternInWords } from './pattern-words.ts';
 
-const ajv = new Ajv({
-  strict: true,
-  allowUnionTypes: true,
-  allErrors: false,
-  discriminator: false,
-});
+const options = { strict: true, allowUnionTypes: true, allErrors: false, discriminator: false };
+/** Created at first use, which a start does not reach. */
+let ajv: Ajv | undefined;
 
 /** A validation error as a message, and in parts for services with their own wording. */
 export interface BodyProblem {
@@ -32,6 +29,7 @@ export function compileSchema(schema: TSchema): (body: unknown) => string | unde
 export function bodyCheckOf(schema: TSchema): BodyCheck {
   let validate: ValidateFunction | undefined;
   return (body) => {
+    ajv ??= new Ajv(options);
     validate ??= ajv.compile(schema);
     if (validate(body)) return undefined;
     const [first] = validate.errors ?? [];

@@ -4,6 +4,8 @@
  */
 // @needs root
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -160,6 +162,27 @@ test("checks the system's Node.js once, and again when an older file replaces it
   expect([await countCalls(), await countCalls()]).toEqual([3, 1]);
   fs.utimesSync(join(place, 'node'), 1_000, 1_000);
   expect(await countCalls()).toBe(3);
+});
+
+test("runs a package's bundle from a copy, which stays while a process uses it", async () => {
+  const { place, sh } = launcherWith('case $* in *main.js*) echo "$2"; exit; esac');
+  const install = (name: string) =>
+    sh(`rm -rf node_modules/pileus; mkdir -p node_modules/pileus/bundle; cd node_modules/pileus
+      cp ../../pileus ../../.node-version .; echo ${name} | tee bundle/name >bundle/places.js`);
+  const folderOf = async (name: string) => {
+    await install(name);
+    const main = await sh(`XDG_CACHE_HOME=${place}/cache sh node_modules/pileus/pileus status`);
+    return join(main.trim(), '../../..');
+  };
+  const first = await folderOf('first');
+  expect(first.startsWith(`${place}/cache/`)).toBe(true);
+  const user = spawn('sh', ['-c', 'read -r _', `${first}/cli/main.js`]);
+  await folderOf('second');
+  expect(fs.readFileSync(join(first, 'places.js'), 'utf8')).toBe('first\n');
+  user.stdin.end();
+  await once(user, 'exit');
+  await folderOf('third');
+  expect(fs.readdirSync(join(first, '..')).sort()).toEqual(['node_modules', 'third']);
 });
 
 test('a piped up ends while its bundle is being built', async () => {

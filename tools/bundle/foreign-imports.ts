@@ -44,12 +44,11 @@ export const packages: Plugin = {
  * Importing a built-in module evaluates all its lazy exports: `node:http` loads a whole second HTTP
  * client for its `WebSocket`. These shims read only the exports that the program uses.
  */
-export const lazyBuiltins = (scope: 'large' | 'each-import'): Plugin => ({
+export const lazyBuiltins = (scope: 'shared' | 'each-import'): Plugin => ({
   name: 'lazy-builtins',
   setup(builder) {
-    const filter = scope === 'large' ? /^node:(http|crypto|util)$/ : /^node:/;
-    builder.onResolve({ filter }, ({ path, kind, importer }) => {
-      const suffix = scope === 'large' ? '' : `?${relative(real, importer)}`;
+    builder.onResolve({ filter: /^node:/ }, ({ path, kind, importer }) => {
+      const suffix = scope === 'shared' ? '' : `?${relative(real, importer)}`;
       return kind === 'import-statement' ? { path, suffix, namespace: 'builtin' } : undefined;
     });
     builder.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({

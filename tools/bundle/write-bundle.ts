@@ -39,17 +39,17 @@ export async function writeBundle(folder: string, main: string): Promise<BundleF
   fs.writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest)}\n`);
   fs.writeFileSync(join(folder, 'places.js'), places);
   const started = new Map<string, string[]>();
-  const large = lazyBuiltins('large');
+  const builtins = lazyBuiltins('shared');
   const isProgram = main === mainFile;
   const parts = await Promise.all([
     bundle([main], folder, [
       sources(started, serverSource),
-      large,
+      builtins,
       ...(isProgram ? [startTogether] : []),
     ]),
     bundle([...threads, ...(isProgram ? [main] : [])], join(folder, 'threads'), [
       sources(started, serverSource),
-      large,
+      builtins,
     ]),
   ]);
   const lightPlugins = [sources(new Map(), lightSource), lazyBuiltins('each-import')];
