@@ -172,7 +172,7 @@ test("runs a package's bundle from a copy, which stays while a process uses it",
   const folderOf = async (name: string) => {
     await install(name);
     const main = await sh(`XDG_CACHE_HOME=${place}/cache sh node_modules/pileus/pileus status`);
-    return join(main.trim(), '../../..');
+    return join(main.trim().split('\n').at(-1) ?? '', '../../..');
   };
   const first = await folderOf('first');
   expect(first.startsWith(`${place}/cache/`)).toBe(true);
