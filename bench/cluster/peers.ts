@@ -50,12 +50,13 @@ interface MinioOptions {
   readonly port: number;
   readonly drives: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  readonly flags?: readonly string[];
 }
 
 export async function startMinioOn(
   site: Site,
   program: string,
-  { port, drives, env: given }: MinioOptions,
+  { port, drives, env: given, flags = [] }: MinioOptions,
 ): Promise<Contender> {
   const { tls } = site;
   const certificates = join(site.folder, 'certificates');
@@ -74,7 +75,7 @@ export async function startMinioOn(
     MINIO_CI_CD: 'on',
     ...given,
   };
-  const server = [program, 'server', '--certs-dir', certificates];
+  const server = [program, 'server', '--certs-dir', certificates, ...flags];
   const daemons = site.nodes.map((node) =>
     startDaemon(site, node, [...server, '--address', `${node.address}:${port}`, ...drives], env),
   );

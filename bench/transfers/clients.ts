@@ -1,4 +1,7 @@
 /** The command lines with which real S3 clients copy a folder to a bucket and back. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { runToolSync } from '#common/system/tools';
 import type { S3Session } from '../session.ts';
 
 export interface S3Access {
@@ -10,6 +13,8 @@ export interface S3Access {
   readonly caFile?: string | undefined;
   /** The class that selects the store's erasure code. Only rclone sends it. */
   readonly storageClass?: string | undefined;
+  /** On 127.0.0.1. */
+  readonly sftpPort?: number | undefined;
 }
 
 export interface Copy {
@@ -49,6 +54,8 @@ export function clientEnvironment(access: S3Access, home: string): Record<string
     RCLONE_S3_ACCESS_KEY_ID: accessKey,
     RCLONE_S3_SECRET_ACCESS_KEY: secretKey,
     RESTIC_PASSWORD: 'benchmark',
+    SSH_ASKPASS: join(import.meta.dirname, 'print-secret.sh'),
+    SSH_ASKPASS_REQUIRE: 'force',
     ...(storageClass !== undefined && { RCLONE_S3_STORAGE_CLASS: storageClass }),
     ...(caFile !== undefined && { SSL_CERT_FILE: caFile }),
   };
@@ -77,7 +84,34 @@ const resticOn = (access: S3Access) => [
   `s3:${access.endpoint}/${bucketOf(access)}/restic`,
 ];
 
+/** Not `scp` or `put -r`, which set attributes: MinIO refuses that. */
+function sftpBatch({ access, folder }: Copy, ...commands: string[]): string[] {
+  const batch = `${folder}.batch`;
+  fs.writeFileSync(batch, commands.join('\n'));
+  const options = [
+    ...['BatchMode=no', 'PreferredAuthentications=password', `User=${access.accessKey}`],
+    ...['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', `Port=${access.sftpPort}`],
+  ];
+  return ['-q', '-F', 'none', ...options.map((one) => `-o${one}`), '-b', batch, '127.0.0.1'];
+}
+
+const rcloneSftp = ({ accessKey, secretKey, sftpPort }: S3Access) => [
+  ...[...rcloneCopy, '--sftp-host', '127.0.0.1', '--sftp-port', `${sftpPort}`],
+  ...['--sftp-user', accessKey, '--sftp-shell-type', 'none', '--sftp-set-modtime=false'],
+  ...['--sftp-pass', runToolSync(['rclone', 'obscure', '--', secretKey]).trim()],
+];
+
+export const rcloneOverSftp: Client = {
+  upload: (copy) => [...rcloneSftp(copy.access), copy.folder, `:sftp:/${pathOf(copy)}`],
+  download: (copy) => [...rcloneSftp(copy.access), `:sftp:/${pathOf(copy)}`, copy.folder],
+};
+
 export const clients = {
+  sftp: {
+    upload: (copy) => sftpBatch(copy, `mkdir /${pathOf(copy)}`, `put * /${pathOf(copy)}/`),
+    download: (copy) =>
+      sftpBatch(copy, `lmkdir "${copy.folder}"`, `get /${pathOf(copy)}/* "${copy.folder}"`),
+  },
   rclone: {
     upload: (copy) => [...rcloneCopy, copy.folder, `:s3:${pathOf(copy)}`],
     download: (copy) => [...rcloneCopy, `:s3:${pathOf(copy)}`, copy.folder],

@@ -7,6 +7,7 @@ export interface Scenario {
   readonly client: ClientName;
   readonly layout: Layout;
   readonly isTls: boolean;
+  readonly isSftp: boolean;
   /** One drive of each store is missing. */
   readonly isDegraded: boolean;
   readonly files: number;
@@ -18,11 +19,13 @@ const mebibyte = 1024 * 1024;
 /** In running order: neighbours share their stores, and no drive returns once it is lost. */
 export function scenariosOf(largeBytes: number): Scenario[] {
   const of = (client: ClientName, layout: Layout, how: Partial<Scenario> = {}): Scenario => {
-    const { isTls = false, isDegraded = false, files = 1, fileBytes = largeBytes } = how;
+    const { isTls = false, isSftp = false, isDegraded = false } = how;
+    const { files = 1, fileBytes = largeBytes } = how;
+    const protocol = isSftp ? 'ssh' : isTls ? 'tls' : 'http';
     const size = fileBytes < mebibyte ? `${fileBytes / 1024}KiB` : `${fileBytes / mebibyte}MiB`;
     const amount = files === 1 ? size : `${files}x${size}`;
-    const name = `${client} ${isDegraded ? 'degraded' : layout} ${isTls ? 'tls' : 'http'} ${amount}`;
-    return { name, client, layout, isTls, isDegraded, files, fileBytes };
+    const name = `${client} ${isDegraded ? 'degraded' : layout} ${protocol} ${amount}`;
+    return { name, client, layout, isTls, isSftp, isDegraded, files, fileBytes };
   };
   const fileBytes = largeBytes / 4;
   const mebibytes = Math.ceil(fileBytes / mebibyte);
@@ -34,6 +37,10 @@ export function scenariosOf(largeBytes: number): Scenario[] {
     of('s5cmd', 'single', { files: 8 * mebibytes, fileBytes: 4096 }),
     of('rclone', 'single', { isTls: true }),
     of('aws', 'single', { isTls: true, fileBytes }),
+    ...(['sftp', 'rclone'] as const).flatMap((client) => [
+      of(client, 'single', { isSftp: true }),
+      of(client, 'single', { isSftp: true, files: 4 * mebibytes, fileBytes: 4096 }),
+    ]),
     of('rclone', 'replicated'),
     of('s5cmd', 'replicated', { files: 8 * mebibytes, fileBytes: 4096 }),
     ...[false, true].flatMap((isTls) =>

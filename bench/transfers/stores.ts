@@ -22,6 +22,8 @@ export type Layout = 'single' | 'replicated' | 'erasure' | 'cluster';
 export interface StoreOptions {
   readonly layout: Layout;
   readonly tls: Certificate | undefined;
+  /** Also serves SFTP there. */
+  readonly sftpPort?: number | undefined;
   readonly folder: string;
   /** A store uses up to 300 ports. */
   readonly portBase: number;
@@ -44,7 +46,7 @@ export interface PileusOptions extends StoreOptions {
 const codedClass = 'STANDARD_IA';
 
 export async function startPileus(options: PileusOptions): Promise<Store> {
-  const { layout, tls, folder, portBase, launcher, workers, running } = options;
+  const { layout, tls, sftpPort, folder, portBase, launcher, workers, running } = options;
   const cloudAt = (at: number) =>
     new BenchCloud({ data: join(folder, `m${at + 1}`), portBase: portBase + 100 * at, launcher });
   const first = cloudAt(0);
@@ -53,7 +55,10 @@ export async function startPileus(options: PileusOptions): Promise<Store> {
   for (const cloud of clouds) running.defer(() => cloud.kill());
   const settings = {
     cloud: { workers, replicas: layout === 'single' ? 1 : 3 },
-    api: tls && { tls: true, ...tls, publicCaFile: tls.certificateFile },
+    api: {
+      ...(tls && { tls: true, ...tls, publicCaFile: tls.certificateFile }),
+      ...(sftpPort && { sftp: true, sftpPort }),
+    },
     proxy: { erasurePolicies: 'coded=2+2', classPolicies: `${codedClass}=coded` },
   };
   if (layout === 'cluster') {
@@ -68,6 +73,7 @@ export async function startPileus(options: PileusOptions): Promise<Store> {
       accessKey: s3.access_key,
       secretKey: s3.secret_key,
       caFile: tls?.certificateFile,
+      sftpPort,
       storageClass: layout === 'erasure' ? codedClass : undefined,
     },
     pids: () => clouds.flatMap((cloud) => cloud.pids()),
@@ -89,15 +95,19 @@ export async function startMinio(
   options: StoreOptions,
   disks: readonly string[] = [],
 ): Promise<Store> {
-  const { layout, tls, folder, portBase, running } = options;
+  const { layout, tls, sftpPort, folder, portBase, running } = options;
   const driveAt = (at: number) => disks[at] ?? join(folder, `d${at + 1}`);
   const drives = (layout === 'single' ? [0] : [0, 1, 2, 3]).map(driveAt);
   // After a restart, its scanner would read the small objects into the emptied page cache.
   const env = disks.length > 0 ? { _MINIO_SCANNER: 'off' } : {};
   const site = { nodes: thisMachine, folder, running, tls };
-  const { access, pids } = await startMinioOn(site, program, { port: portBase, drives, env });
+  const hostKey = `${folder}-host-key`;
+  if (sftpPort) await runTool(['ssh-keygen', '-q', '-t', 'ecdsa', '-N', '', '-f', hostKey]);
+  const sftp = [`--sftp=address=127.0.0.1:${sftpPort}`, `--sftp=ssh-private-key=${hostKey}`];
+  const minio = { port: portBase, drives, env, flags: sftpPort ? sftp : [] };
+  const { access, pids } = await startMinioOn(site, program, minio);
   return {
-    access,
+    access: { ...access, sftpPort },
     pids,
     // MinIO would format and refill an empty folder, so a file takes its place.
     loseDrive: async () => {

@@ -14,7 +14,7 @@ import { runTool } from '#common/system/tools';
 import { median } from '../compare.ts';
 import { settle, watchMachine } from '../processes.ts';
 import { ownLauncher } from '../scale/stores/bench-cloud.ts';
-import { bucketOf, type Client, clientEnvironment, clients } from './clients.ts';
+import { bucketOf, type Client, clientEnvironment, clients, rcloneOverSftp } from './clients.ts';
 import type { Scenario } from './scenarios.ts';
 import { createCertificate, findProgram, type Store, startMinio, startPileus } from './stores.ts';
 
@@ -58,7 +58,10 @@ export async function* benchTransfers(
 ): AsyncGenerator<TransferRow> {
   const names = ['minio', 'rclone', ...scenarios.map(({ client }) => client)];
   const programs = new Map(names.map((name) => [name, findProgram(name, options.programs)]));
-  const groups = Map.groupBy(scenarios, ({ layout, isTls }) => `${layout} ${isTls}`);
+  const groups = Map.groupBy(
+    scenarios,
+    ({ layout, isTls, isSftp }) => `${layout} ${isTls} ${isSftp}`,
+  );
   for (const group of groups.values()) {
     await using running = new AsyncDisposableStack();
     const folder = fs.mkdtempSync(join(resolve(options.folder), 'pileus-transfers-'));
@@ -77,13 +80,22 @@ export async function* benchTransfers(
 
 async function startStores(
   run: Run,
-  { layout, isTls }: Scenario,
+  { layout, isTls, isSftp }: Scenario,
   running: AsyncDisposableStack,
 ): Promise<Stores> {
   const { portBase, workers, checkout } = run.options;
   const tls = isTls ? await createCertificate(run.folder) : undefined;
   const at = (name: string, port: number) => {
-    return { layout, tls, running, workers, folder: join(run.folder, name), portBase: port };
+    const sftpPort = isSftp ? port + (name === 'minio' ? 1 : 18) : undefined;
+    return {
+      layout,
+      tls,
+      sftpPort,
+      running,
+      workers,
+      folder: join(run.folder, name),
+      portBase: port,
+    };
   };
   const stores: [string, Store][] = [
     ['Pileus', await startPileus({ ...at('pileus', portBase), launcher: ownLauncher })],
@@ -100,7 +112,8 @@ async function startStores(
 }
 
 async function runScenario(run: Run, scenario: Scenario, stores: Stores): Promise<Sample[]> {
-  const client: Client = clients[scenario.client];
+  const isRclone = scenario.isSftp && scenario.client === 'rclone';
+  const client: Client = isRclone ? rcloneOverSftp : clients[scenario.client];
   const [source, copy] = [join(run.folder, 'source'), join(run.folder, 'copy')];
   for (const [, store] of stores)
     if (client.prepare !== undefined)

@@ -27,13 +27,13 @@ replicated  three synced replicas, against MinIO with 2 + 2 on four drives
 erasure     2 + 2 on four drives in both stores; degraded: one drive is missing
 cluster     three members with a replica each, against one MinIO process with 2 + 2
 
-It needs about 25 times --size of free space, curl, openssl, and these programs:
+It needs about 25 times --size of free space, curl, openssl, OpenSSH, and these programs:
   micromamba create --yes --prefix ./peers -c conda-forge minio-server rclone s5cmd restic awscli
   pileus bench transfers --programs ./peers/bin --only 'rclone single'`;
 
 export function transfersCommand(print: (text: string) => void, log: (line: string) => void) {
   return new Command('transfers')
-    .description('start Pileus and MinIO, and compare their CPU time for real S3 clients')
+    .description('start Pileus and MinIO, and compare their CPU time for real S3 and SFTP clients')
     .option('--only <words...>', 'run the scenarios whose names have all words of one argument')
     .option('--size <size>', 'size of the largest object; the others scale with it', '512MiB')
     .option('--rounds <n>', 'number of measured rounds', integerOption(1, 100), 5)
