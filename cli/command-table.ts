@@ -26,6 +26,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, URL>
     doctor: new URL('./commands/doctor.ts', import.meta.url),
     logs: new URL('./commands/logs.ts', import.meta.url),
     tls: new URL('./commands/settings/tls.ts', import.meta.url),
+    sftp: new URL('./commands/settings/sftp.ts', import.meta.url),
     settings: new URL('./commands/settings/settings.ts', import.meta.url),
     restart: new URL('./commands/members/upgrade.ts', import.meta.url),
     version: new URL('./commands/version.ts', import.meta.url),

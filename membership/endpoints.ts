@@ -22,6 +22,8 @@ export interface Endpoints {
   readonly alarming: string;
   readonly load_balancer: string;
   readonly nbd: string;
+  /** Only while SFTP is on. */
+  readonly sftp?: string;
   readonly metrics: string;
   readonly health: string;
 }

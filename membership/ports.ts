@@ -18,6 +18,7 @@ const offsets = {
   storage: 10,
   regions: 16,
   iscsi: 17,
+  sftp: 18,
 } as const;
 
 /** Websites without a host name have the 400 ports from here on. */
@@ -38,11 +39,13 @@ export const addressOf = (base: BaseAddress, service: Service) => ({
 export interface MovedPorts {
   readonly s3Port: number;
   readonly dashboardPort: number;
+  readonly sftpPort: number;
 }
 
-/** Like `addressOf`, for services among which S3 or the dashboard can be. */
+/** Like `addressOf`, for services among which S3, SFTP or the dashboard can be. */
 export function movedAddressOf(base: BaseAddress, service: Service, moved: MovedPorts) {
-  const port = service === 's3' ? moved.s3Port : service === 'dashboard' ? moved.dashboardPort : 0;
+  const isMovable = service === 's3' || service === 'dashboard' || service === 'sftp';
+  const port = isMovable ? moved[`${service}Port`] : 0;
   return { host: base.host, port: port || portOf(base.portBase, service) };
 }
 

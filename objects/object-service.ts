@@ -112,6 +112,8 @@ export interface BodySource extends AsyncIterable<Buffer> {
   nextChunk?(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined>;
   /** A reader that stops calling `nextChunk` before the end calls this, to free pooled memory. */
   abandon?(): void;
+  /** Replaces a lower `objectBytesMax`, for a protocol that cannot upload in parts. */
+  readonly bytesMax?: number | undefined;
 }
 
 export interface PutObject extends ObjectRef, ObjectFields {

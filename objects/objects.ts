@@ -203,7 +203,10 @@ async function storeObjectBody(context: ObjectContext, request: PutObject): Prom
     disks,
     compresses,
   };
-  return await storeBody(context, context.settings, storable, discard);
+  const { settings } = context;
+  const bytesMax = Buffer.isBuffer(body) ? 0 : (body.bytesMax ?? 0);
+  const limits = bytesMax > settings.objectBytesMax && { ...settings, objectBytesMax: bytesMax };
+  return await storeBody(context, limits || settings, storable, discard);
 }
 
 /** Avoids receiving a body in vain. The binding check is made when the row is written. */

@@ -38,7 +38,9 @@ import {
   withNotifications,
 } from './s3/index.ts';
 import type { ForeignStores } from './s3/replication/foreign-stores.ts';
+import type { KeySources } from './s3/sigv4/find-key.ts';
 import type { ProxySettings } from './settings.ts';
+import type { SftpServer } from './sftp/listener.ts';
 import { SiteOrigins } from './sites/site-origins.ts';
 import { withDeletionNotes } from './swift/containers/synced-writes.ts';
 import { createSwiftHandler, type SwiftSettings, startSwiftJobs } from './swift/index.ts';
@@ -145,6 +147,8 @@ export interface S3Server extends ListeningServer {
   readonly notifier: Notifier;
   /** Writes the access log lines gathered so far; otherwise a minute may pass. */
   flushLogs(): Promise<void>;
+  /** Serves the same buckets over SFTP. Close the result before this server. */
+  listenSftp(net: Net, address: Address, hostKey: () => string): Promise<SftpServer>;
 }
 
 /** Also starts lifecycle rules, inventories, notifications and access logs. */
@@ -171,6 +175,7 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     accessRules,
   };
   let accounts: Accounts | undefined;
+  let keys: KeySources = options;
   const server = await openListener(options, {
     name: 's3',
     refuse: createS3Refusal(random),
@@ -180,6 +185,7 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
       invalidations.follow(({ isIam }) => isIam && accounts?.forget());
       const parts = { authenticator, records, invalidations, sessionKey, clock, random, changes };
       accounts = secret && new Accounts({ ...parts, secret, rules: accessRules });
+      keys = { authenticator, ...(accounts && { accounts }) };
       const handler = createS3Handler({
         ...s3,
         authenticator,
@@ -200,6 +206,12 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     ...server,
     notifier,
     flushLogs: () => accessLog.flush(),
+    listenSftp: async (net, address, hostKey) => {
+      const { listenSftp } = await import('./sftp/listener.ts');
+      const parts = { net, address, hostKey, keys, handler: server.own.handler };
+      const { memoryBudget } = objects.internals.context;
+      return await listenSftp({ ...options, ...parts, memoryBudget });
+    },
     close: async () => {
       await stopWork?.();
       await server.close();

@@ -21,6 +21,8 @@ export const operatorSettings: Readonly<Record<string, Partial<Record<Key, strin
     'api.acmePort': 'when another program has port 80',
     'api.acmeTrustFile': 'when the ACME CA is a private one',
     'api.dashboard': 'to false, to serve no web console',
+    'api.sftp': 'when clients need SFTP; `pileus sftp on` sets it',
+    'api.sftpPort': 'when SFTP must have a certain port, such as 22',
   },
   'Reverse proxies': {
     'api.trustedProxies': "so that policies, limits and logs see the client's address",

@@ -52,7 +52,7 @@ export async function checkSettings(
     (await import('#cloud/image')).checkInjection(settings.image);
   if (changes(/^s3\.\w+Domains$|^api\.public/)) checkWebsiteDomains(settings);
   if (changes(/^api\.(tls|acme|public|certificateFile)/)) await checkAcme(folder, settings);
-  if (changes(/^api\.(s3|dashboard)Port$/)) await checkPorts(folder, settings, context);
+  if (changes(/^api\.((s3|dashboard|sftp)Port|sftp)$/)) await checkPorts(folder, settings, context);
   for (const key of keys) checkPath(folder, key, String(writtenAt(written, key)));
   const isNew = changes(/^api\.(tls|certificateFile|keyFile)$/);
   const warnings = [
@@ -87,8 +87,12 @@ async function checkPorts(folder: DataFolder, { api }: Settings, context: CheckC
   const cluster = findStarted(folder);
   if (cluster === undefined) return;
   const addressesOf = (ports: Settings['api']) =>
-    (['s3', 'dashboard'] as const).map((service) => movedAddressOf(cluster, service, ports));
-  const [s3, dashboard] = addressesOf(api);
+    (['s3', 'dashboard', 'sftp'] as const)
+      .filter((service) => service !== 'sftp' || ports.sftp)
+      .map((service) => movedAddressOf(cluster, service, ports));
+  const [s3, dashboard, sftp] = addressesOf(api);
+  if (sftp && [s3?.port, api.dashboard && dashboard?.port].includes(sftp.port))
+    throw refused(`SFTP cannot share port ${sftp.port} with S3 or the dashboard. Choose another`);
   if (api.dashboard && s3?.port === dashboard?.port)
     throw refused(`S3 and the dashboard cannot share port ${s3?.port}. Choose another`);
   const held = context.settings === undefined ? [] : addressesOf(context.settings.api);

@@ -37,6 +37,7 @@ const conditions: readonly Condition[] = [
     needs: 'api.dashboard',
     isMet: ({ api }) => api.dashboard,
   },
+  { keys: /^api\.sftpPort$/, needs: 'api.sftp', isMet: ({ api }) => api.sftp },
   {
     keys: /^cloud\.peerSecretFile$/,
     needs: 'cloud.peers',

@@ -182,8 +182,9 @@ function renderScrub({ scrubbedAt }: RepairSummary): string[] {
 const renderRest = (count: number, what: string): string[] =>
   count > 0 ? [`  and ${count} more ${what}: pileus status --all`] : [];
 
-const renderEndpoints = ({ endpoints: { s3, dashboard } }: CloudStatus): string[] => [
+const renderEndpoints = ({ endpoints: { s3, sftp, dashboard } }: CloudStatus): string[] => [
   `S3         ${s3}`,
+  ...(sftp ? [`SFTP       ${sftp}`] : []),
   ...(dashboard ? [`dashboard  ${dashboard}`] : []),
   'details    pileus status --verbose',
 ];

@@ -1,5 +1,7 @@
 /** Describes a running cloud in the terms of the file. */
+
 import { Failure, inParallel, isFailure } from '#common';
+import { fingerprintOf, isSshKey } from '#common/crypto/ssh-keys';
 import type { UserSummary } from '#core/control/calls/call-results';
 import type { Cursor } from '#core/control/calls/storage-call-table';
 import {
@@ -172,7 +174,8 @@ async function readUser(
     if (ofRoles.get(name) !== role) note(`role ${role} in project ${name}`);
   const described = new Map<string, Key>();
   for (const { access_key, name, expires_at, project, is_suspended } of keys)
-    if (!cloud.projects.has(project)) note(`key ${access_key}`);
+    if (isSshKey(access_key)) note(`SSH key ${fingerprintOf(access_key)}`);
+    else if (!cloud.projects.has(project)) note(`key ${access_key}`);
     else
       described.set(access_key, {
         ...{ name: name || undefined, project, suspended: is_suspended || undefined },

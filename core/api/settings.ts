@@ -47,6 +47,8 @@ export const apiSettings = declareSettings({
     about: 'Port of the dashboard. 0 means the port base plus 3.',
   },
   dashboard: { type: 'switch', default: true, about: 'Serves the dashboard.' },
+  sftp: { type: 'switch', default: false, about: 'Serves buckets over SFTP.' },
+  sftpPort: { ...movedPort, about: 'Port of SFTP. 0 means the port base plus 18.' },
   publicHost: {
     type: 'text',
     default: '',

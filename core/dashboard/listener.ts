@@ -344,7 +344,10 @@ class DashboardRoutes {
     const may = held.control ?? [];
     const denied = deniedAbilities(who, objectRoles);
     const command = may.includes('cloud:get') ? this.parts.command : undefined;
-    const published = addresses && publishedAt(addresses, originOf(response.req));
+    const published = addresses && {
+      ...publishedAt(addresses, originOf(response.req)),
+      sftp: addresses.sftp,
+    };
     send(response, 200, { ...user, may, denied, ...published, version, command });
   }
 

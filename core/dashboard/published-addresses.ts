@@ -7,6 +7,8 @@ import { Failure } from '#common';
 
 export interface ListenerAddresses {
   readonly s3: { readonly endpoint: string; readonly region: string };
+  /** Absent while SFTP is off. */
+  readonly sftp?: string | undefined;
   readonly dashboard: { readonly isWildcard: boolean; readonly port: number };
   /** Whether the operator has stated the public address of S3, and of Swift. */
   readonly isStated: { readonly s3: boolean; readonly swift: boolean };

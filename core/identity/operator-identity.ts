@@ -45,6 +45,8 @@ export interface UserKey {
 }
 
 export interface NewKey {
+  /** By default a random one. */
+  readonly accessKey?: string | undefined;
   /** By default the user's own. */
   readonly project?: string | undefined;
   readonly name?: string | undefined;
@@ -227,7 +229,7 @@ export class OperatorIdentity {
     }));
   }
 
-  async createKey(user: string, { project, name, expiresAtMs }: NewKey) {
+  async createKey(user: string, { accessKey, project, name, expiresAtMs }: NewKey) {
     const { core } = this;
     const expiresAtUs = expiresAtMs === undefined ? undefined : expiresAtMs * 1000;
     if (expiresAtUs !== undefined && expiresAtUs <= core.clock.nowUs())
@@ -244,7 +246,8 @@ export class OperatorIdentity {
       const message = `${user} has no role in ${project ?? 'a project of its own'}, so the key would open nothing. Name another with --project, or see \`pileus user role --help\``;
       throw new Failure('conflict', 'no-role', message);
     }
-    const pair = newKeyPair(core.random);
+    const pair = { ...newKeyPair(core.random), ...(accessKey && { accessKey }) };
+    if (accessKey !== undefined) await refuseIamKey(core, pair);
     const row = await core.change((transaction) =>
       insertKeyPair(core, transaction, { userId, projectId: id }, pair, { name, expiresAtUs }),
     );

@@ -48,14 +48,24 @@ export const applicationCredentials = new Collection<ApplicationCredential>(
     ).application_credentials,
 );
 
-export const s3Keys = new Collection<S3Key>(async () => {
+/** An SSH key is an access key that is named after its fingerprint. */
+export const fingerprintOf = (accessKey: string): string | undefined =>
+  /^ssh-[\w-]{43}$/.test(accessKey)
+    ? `SHA256:${accessKey.slice(4).replaceAll('-', '+').replaceAll('_', '/')}`
+    : undefined;
+
+export const s3Keys = new Collection<S3Key>(() => listKeys(false));
+export const sshKeys = new Collection<S3Key>(() => listKeys(true));
+
+async function listKeys(areSsh: boolean): Promise<S3Key[]> {
   const { credentials } = await call<{ credentials: readonly Omit<S3Key, 'id'>[] }>(
     `${user()}/credentials/OS-EC2`,
   );
   return credentials
     .filter(({ tenant_id }) => tenant_id === sessionIdOf('project'))
+    .filter(({ access }) => (fingerprintOf(access) !== undefined) === areSsh)
     .map((key) => ({ id: key.access, ...key }));
-});
+}
 
 export async function createCredential(
   name: string,
@@ -71,17 +81,18 @@ export async function createCredential(
   return created.application_credential;
 }
 
-export async function createS3Key(name = '', expiry = ''): Promise<S3Key> {
+export async function createS3Key(name = '', expiry = '', publicKey = ''): Promise<S3Key> {
   const body = {
     tenant_id: sessionIdOf('project'),
     ...(name && { name }),
     ...(expiry && { expires_at: expiry }),
+    ...(publicKey && { ssh_public_key: publicKey }),
   };
   const created = await call<{ credential: Omit<S3Key, 'id'> }>(`${user()}/credentials/OS-EC2`, {
     method: 'POST',
     body,
   });
-  s3Keys.touch();
+  (publicKey ? sshKeys : s3Keys).touch();
   return { id: created.credential.access, ...created.credential };
 }
 
@@ -91,7 +102,7 @@ export const deleteCredential = (id: string, keepalive = false): Promise<void> =
 export async function setS3KeySuspended(key: S3Key, isSuspended: boolean): Promise<void> {
   const body = { credential: { type: isSuspended ? 'ec2-suspended' : 'ec2' } };
   await call(`/api/identity/v3/credentials/${key.credential_id}`, { method: 'PATCH', body });
-  s3Keys.touch();
+  (fingerprintOf(key.access) ? sshKeys : s3Keys).touch();
 }
 
 export const deleteS3Key = (id: string, keepalive = false): Promise<void> =>

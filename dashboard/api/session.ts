@@ -38,6 +38,8 @@ export interface Session {
   readonly command?: string;
   readonly roles: readonly string[];
   /** The catalog's S3 endpoint has a path, which clients such as restic cannot use. */
+  /** The endpoint, while SFTP is on. */
+  readonly sftp?: string;
   readonly s3: { readonly endpoint: string; readonly region: string; readonly isGuessed?: boolean };
   /** Replaces Swift's `/v1/` in links, if only the dashboard's own address is known to work. */
   readonly sharedUrl?: string;

@@ -55,6 +55,8 @@ export class ObjectTasks {
     this.records = createRecords(context);
   }
 
+  readonly clone: TaskTurn['clone'] = (request) => cloneObject(this.context, request);
+
   /** An equal request of the same user joins the task while it runs. */
   async start({ ageMs = 0, ...request }: NewTask): Promise<ObjectTask> {
     const { account, containerId, action, selection, target, requester } = request;
@@ -133,7 +135,7 @@ export class ObjectTasks {
     const { context, latePages } = this;
     if (latePages.has(task.account)) return task;
     this.turnsMs.set(nameOf(task), context.clock.monotonicMs());
-    const page = runPage({ ...turn, clone: (request) => cloneObject(context, request) }, task);
+    const page = runPage({ ...turn, clone: this.clone }, task);
     const next = await unlessLate(context.clock, turnMsMax, page);
     if (next !== undefined) return next;
     const stored = page

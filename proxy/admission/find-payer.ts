@@ -13,7 +13,7 @@ export interface Arrival {
   /** The caller's account. Undefined for an anonymous request. */
   readonly caller: string | undefined;
   /** The addressed account, if the request names it. S3 names only the bucket. */
-  readonly account?: string;
+  readonly account?: string | undefined;
   /** Empty if the request addresses none. */
   readonly bucket: string;
   readonly hasKey: boolean;

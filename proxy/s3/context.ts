@@ -66,14 +66,16 @@ export type Operation<Subject = Container> = (
   subject: Subject,
 ) => Promise<S3Reply>;
 
-/** Only the requests of a task, which the process makes itself, have a delegation. */
+/** Only the requests that the process makes itself, for tasks and SFTP, have a delegation. */
 export interface S3Exchange extends Exchange {
   readonly delegation?: Delegation;
 }
 
-/** A request whose caller is known, and whose operation authorizes itself (`tasks/`). */
+/** A request whose caller is known, and whose operation authorizes itself. */
 export interface Delegation {
   readonly caller: Caller;
+  /** The bucket's, if it is known. */
+  readonly account?: string;
   readonly address: S3Address;
   readonly query: ReadonlyMap<string, string>;
   readonly operation: string;

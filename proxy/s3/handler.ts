@@ -337,12 +337,12 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
 }
 
 async function serveDelegated(exchange: Exchange, serving: Serving, delegation: Delegation) {
-  const { caller, address, query, operation, run } = delegation;
+  const { caller, account, address, query, operation, run } = delegation;
   const { bucket, key } = address;
   const { progress } = serving;
   exchange.account = caller.account;
   Object.assign(progress.trace, { caller, operation, bucket, object: key });
-  const arrival = { caller: caller.account, account: caller.account, bucket, hasKey: key !== '' };
+  const arrival = { caller: caller.account, account, bucket, hasKey: key !== '' };
   const ticket = (await exchange.admit?.(arrival)) ?? freeTicket;
   const head = readHead(exchange.method, exchange.url, exchange.rawHeaders);
   const unsigned = { payload: { kind: 'unsigned' }, signature: undefined } as const;

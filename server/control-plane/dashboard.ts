@@ -25,6 +25,7 @@ export interface DashboardOptions {
   readonly tls?: ServerTls;
   readonly only: ServiceSet;
   readonly s3Endpoint: string;
+  readonly sftpEndpoint: string | undefined;
   /** The same on all API nodes, so that each can decrypt the others' cookies. */
   readonly masterKeys: MasterSecret;
   readonly signOnsPath: string;
@@ -41,6 +42,7 @@ export function openDashboard(
     tls,
     only,
     s3Endpoint,
+    sftpEndpoint,
     masterKeys,
     signOnsPath,
     api,
@@ -100,6 +102,7 @@ export function openDashboard(
     command: absoluteCommandName,
     addresses: {
       s3: { endpoint: s3Endpoint, region: settings.s3.region || 'us-east-1' },
+      sftp: sftpEndpoint,
       dashboard: { isWildcard: isWildcard(address.host), port: address.port },
       isStated: {
         s3: isStated(settings.api.publicS3Url),

@@ -50,6 +50,7 @@ export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): En
     load_balancer: `${api}/load-balancer`,
     api,
     nbd: `nbd://${at('nbd')}`,
+    ...(settings.sftp && { sftp: `sftp://${at('sftp')}` }),
     metrics: `${scheme}://${at('admin', local)}/metrics`,
     // Probes need no certificate.
     health: `http://${at('admin', local)}/health`,

@@ -12,7 +12,15 @@ import {
 import type { ServerContext } from '../process/context.ts';
 import type { WorkerCalls } from '../workers/worker-calls.ts';
 
-const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboard', 'nbd', 'admin'];
+const publicServices: readonly Service[] = [
+  'swift',
+  's3',
+  'identity',
+  'dashboard',
+  'nbd',
+  'admin',
+  'sftp',
+];
 
 export async function listenAlsoAt(
   host: string,
@@ -38,7 +46,7 @@ export async function listenAlsoAt(
   if (isWildcard(baseAddress.host)) return listeners;
   try {
     for (const service of publicServices) {
-      if (service === 'dashboard' && !settings.api.dashboard) continue;
+      if ((service === 'dashboard' || service === 'sftp') && !settings.api[service]) continue;
       extras.push(await acceptAlsoAt(movedAddressOf(baseAddress, service, settings.api), host));
     }
     try {

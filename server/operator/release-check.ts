@@ -21,6 +21,7 @@ export const newArguments: { readonly [Name in CallName]?: CommandArguments<Name
   'bucket-set': { keepLinks: '--keep-links' },
   'bucket-website': { keepLinks: 'keep_links' },
   'user-iam-create': { project: '--project' },
+  'user-key-create': { sshKey: 'pileus user ssh-key add' },
   'volume-clone': { project: '--project' },
   'volume-export': { take: 'pileus volume mount' },
   'volume-snapshot': { others: 'snapshots of several volumes' },

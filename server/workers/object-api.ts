@@ -9,6 +9,7 @@ import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-sec
 import { expiryHoldFile } from '#membership/folder/restore-marker';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { secretFilePath } from '#membership/folder/secret-files';
+import { followHostKey } from '#membership/folder/sftp-host-key';
 import type { FolderKeys } from '#membership/keys/folder-keys';
 import {
   admitsOnly,
@@ -186,6 +187,11 @@ export async function listenForObjects(
     sessionKey: followSecret(folder, sessionKeyFile, clock),
   });
   opened.add(() => s3.close());
+  if (settings.api.sftp && (workers?.threads.self ?? 0) === 0) {
+    const address = movedAddressOf(baseAddress, 'sftp', settings.api);
+    const sftp = await s3.listenSftp(net, address, followHostKey(folder, clock));
+    opened.add(() => sftp.close());
+  }
   const swift = await createSwiftServer({
     ...listenerOf('swift'),
     swift: settings.swift,

@@ -17,6 +17,7 @@ const checkers: Record<string, readonly CredentialKind[] | { readonly why: strin
   'membership/members/joining/peer-secret.ts': { why: 'between parts of the cloud' },
   'objects/encryption/object-encryption.ts': { why: "a customer's key grants no access" },
   'proxy/s3/body/chunk-signature.ts': ['s3-key', 'iam-key'],
+  'proxy/sftp/log-in.ts': ['s3-key', 'iam-key'],
   'proxy/swift/access/signatures.ts': ['temporary-url-key'],
   'proxy/swift/containers/sync-realms.ts': { why: "it needs the operator's realm key too" },
   'server/data-plane/admin-listener.ts': { why: "the operator's token for metrics" },

@@ -1,6 +1,7 @@
 /** `pileus user key …`: the S3 keys of a user. */
 
 import type { Command } from 'commander';
+import { accessKeyOfFingerprint, fingerprintOf, isSshKey } from '#common/crypto/ssh-keys';
 import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
@@ -15,20 +16,26 @@ import { printableLine } from '../printable.ts';
 import { renderFields, renderTable } from '../table.ts';
 import { confirmRegions } from './ending.ts';
 
-interface CreateOptions extends OutputOptions {
+export interface CreateOptions extends OutputOptions {
   readonly project?: string;
   readonly name?: string;
   readonly expires?: number;
 }
 
-const ofUser = (name: string, about: string): Command =>
+export const ofUser = (name: string, about: string): Command =>
   cloudCommand(name, about).argument('<user>', 'name or id');
 
-const switching = (verb: 'suspend' | 'resume', about: string): Command =>
+export const switching = (
+  verb: 'suspend' | 'resume',
+  about: string,
+  what = '<access-key>',
+): Command =>
   cloudCommand(verb, about)
-    .argument('<access-key>', 'of any user or service account')
+    .argument(what, 'of any user or service account')
     .action(async (key: string, options: OutputOptions) => {
-      const state = await call(folderOf(options), `user-key-${verb}`, { key });
+      const state = await call(folderOf(options), `user-key-${verb}`, {
+        key: accessKeyOfFingerprint(key),
+      });
       const { user, project, is_suspended } = state;
       const text = `The key ${key} of ${user} in project ${project} is ${is_suspended ? 'suspended' : 'active'}.`;
       print(options.json === true ? state : printableLine(text));
@@ -54,7 +61,8 @@ export function keyCommand(): Command {
     });
   const list = ofUser('list', "list a user's S3 keys, without their secrets").action(
     async (name: string, options: OutputOptions) => {
-      const keys = await call(folderOf(options), 'user-key-list', { name });
+      const all = await call(folderOf(options), 'user-key-list', { name });
+      const keys = all.filter((key) => !isSshKey(key.access_key));
       print(options.json === true ? keys : renderKeys(keys));
     },
   );
@@ -71,11 +79,15 @@ export function keyCommand(): Command {
   return groupCommand('key', 'create, list, suspend and delete S3 keys', commands);
 }
 
-export const renderKeys = (keys: readonly UserKey[]): string =>
+export const renderKeys = (keys: readonly UserKey[], heading = 'access key'): string =>
   renderTable(
-    ['name', 'access key', 'project', 'created', 'expires', 'last used', 'status'],
+    ['name', heading, 'project', 'created', 'expires', 'last used', 'status'],
     keys.map((key) => [
-      ...[key.name ?? '-', key.access_key, key.project],
+      ...[
+        key.name ?? '-',
+        isSshKey(key.access_key) ? fingerprintOf(key.access_key) : key.access_key,
+        key.project,
+      ],
       ...[key.created_at, key.expires_at, key.last_used_at].map((time) =>
         time === null ? '-' : `${time.slice(0, 16)}Z`,
       ),

@@ -23,6 +23,7 @@ import { printPages, renderFields } from '../table.ts';
 import { renderClients } from './client-configurations.ts';
 import { confirmRegions, withEnding } from './ending.ts';
 import { keyCommand, renderKeys } from './key.ts';
+import { sshKeyCommand } from './ssh-key.ts';
 import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';
 import { totpCommand } from './totp.ts';
 
@@ -89,7 +90,16 @@ export function userCommand(): Command {
     "end a user's keys, links and exports, and delete it; the project's data stays",
   );
   return groupCommand('user', summaries.user, [
-    ...[createCommand(), listCommand(), show, keyCommand(), passwordCommand(), totpCommand(), role],
+    ...[
+      createCommand(),
+      listCommand(),
+      show,
+      keyCommand(),
+      sshKeyCommand(),
+      passwordCommand(),
+      totpCommand(),
+      role,
+    ],
     ...[withEnding(disable, 'disable'), enable, withEnding(remove, 'delete'), rotateCommand()],
   ]).addHelpText('after', examples);
 }

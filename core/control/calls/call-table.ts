@@ -270,6 +270,8 @@ export const callTable = {
     project: optional(name),
     keyName: optional(name),
     expiresAtMs: optional(integer(0, 9e12)),
+    /** The access key under which an SSH key is stored. */
+    sshKey: optional(name),
   }).returns<answers.UserKey & { readonly secret_key: string }>(),
   'user-key-suspend': takes({ key: name }).returns<answers.KeyState>(),
   'user-key-resume': takes({ key: name }).returns<answers.KeyState>(),

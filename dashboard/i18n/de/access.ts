@@ -71,6 +71,12 @@ export const access: PageWords['access'] = {
   attachedPolicies: 'Angefügte Richtlinien',
   groups: 'Gruppen',
   createKeyPair: 'Schlüsselpaar erstellen',
+  sshKeys: 'SSH-Schlüssel für SFTP',
+  addSshKey: 'SSH-Schlüssel hinzufügen',
+  noSshKeys:
+    'Noch keine SSH-Schlüssel. Fügen Sie einen hinzu, um Ihre Buckets über SFTP zu erreichen.',
+  publicKey: 'Öffentlicher Schlüssel',
+  publicKeyHint: 'Die Zeile aus einer Datei wie ~/.ssh/id_ed25519.pub.',
   noKeyPairs: 'Noch keine Schlüsselpaare. Erstellen Sie eines für die SSH-Anmeldung an Servern.',
   fingerprint: 'Fingerabdruck',
   generateHint: 'Leer lassen, um ein Paar zu erzeugen und den privaten Schlüssel herunterzuladen.',

@@ -30,7 +30,7 @@ import { cloudsYamlOf, openrcOf } from './configurations.ts';
 import { Snippets } from './connect.tsx';
 import { Holdings } from './holdings.tsx';
 import { IamUsers, NewIamUser } from './iam-users.tsx';
-import { NewS3Key, S3Keys } from './s3-keys.tsx';
+import { NewS3Key, NewSshKey, S3Keys, SshKeys } from './s3-keys.tsx';
 
 export function Access({ tab }: { readonly tab: string }) {
   const first = {
@@ -50,6 +50,17 @@ export function Access({ tab }: { readonly tab: string }) {
             list: <IamUsers />,
             label: p.access.createIamUser,
             form: <NewIamUser />,
+          },
+        ]
+      : []),
+    ...(currentSession.value?.sftp
+      ? [
+          {
+            id: 'sftp',
+            title: p.access.sshKeys,
+            list: <SshKeys />,
+            label: p.access.addSshKey,
+            form: <NewSshKey />,
           },
         ]
       : []),

@@ -1,16 +1,19 @@
-/** The user's S3 access keys. */
+/** The user's S3 access keys, and the SSH keys for SFTP, which are stored as such. */
 
 import {
   createS3Key,
   deleteS3Key,
+  fingerprintOf,
   isExpired,
   type S3Key,
   s3Keys,
   setS3KeySuspended,
+  sshKeys,
 } from '../../api/access.ts';
 import { currentSession, may } from '../../api/session.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
+import { CodeBlock } from '../../components/copy.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Field, tomorrow, useFields } from '../../components/fields.tsx';
 import { FormDialog, nameErrors } from '../../components/form.tsx';
@@ -22,16 +25,28 @@ import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { Connect } from './connect.tsx';
 
-export const S3Keys = () => (
+export function SshKeys() {
+  const { sftp = '', user } = currentSession.value ?? {};
+  return (
+    <>
+      <CodeBlock
+        text={`sftp ${sftp.replace('//', `//${encodeURIComponent(user?.name ?? '')}@`)}`}
+      />
+      <S3Keys areSsh />
+    </>
+  );
+}
+
+export const S3Keys = ({ areSsh = false }) => (
   <Table<S3Key>
-    rows={useCollection(s3Keys)}
-    source={s3Keys}
-    empty={['key', p.access.noKeys]}
+    rows={useCollection(areSsh ? sshKeys : s3Keys)}
+    source={areSsh ? sshKeys : s3Keys}
+    empty={['key', areSsh ? p.access.noSshKeys : p.access.noKeys]}
     columns={[
       {
-        title: p.access.keyId,
+        title: areSsh ? p.access.fingerprint : p.access.keyId,
         sort: (key) => key.access,
-        cell: (key) => <ResourceName icon="key" of={key.access} />,
+        cell: (key) => <ResourceName icon="key" of={fingerprintOf(key.access) ?? key.access} />,
       },
       textColumn(w.name, (key) => key.name ?? ''),
       timeColumn(w.created, (key) => key.created_at),
@@ -56,7 +71,7 @@ export const S3Keys = () => (
       timeColumn(p.access.lastUsed, (key) => key.last_used_at),
     ]}
     actions={(key) => [
-      !(isExpired(key) || key.is_suspended) && {
+      !(areSsh || isExpired(key) || key.is_suspended) && {
         label: p.buckets.connect,
         icon: 'connect',
         isInline: true,
@@ -68,7 +83,10 @@ export const S3Keys = () => (
         isInline: key.is_suspended,
         run: () => setS3KeySuspended(key, !key.is_suspended),
       },
-      deleteAction({ id: key.id, name: key.name || key.access }, deleteS3Key),
+      deleteAction(
+        { id: key.id, name: key.name || (fingerprintOf(key.access) ?? key.access) },
+        deleteS3Key,
+      ),
     ]}
   />
 );
@@ -99,6 +117,34 @@ export function NewS3Key() {
       {name + expires === '' && (
         <Commands lines={[['openstack', 'ec2', 'credentials', 'create']]} send={create} />
       )}
+    </FormDialog>
+  );
+}
+
+export function NewSshKey() {
+  const [{ publicKey, name, expires }, bind] = useFields({ publicKey: '', name: '', expires: '' });
+  return (
+    <FormDialog
+      title={p.access.addSshKey}
+      errors={{ publicKey: ['ssh_public_key'], name: nameErrors, expires: ['expires_at'] }}
+      submit={() => createS3Key(name, expires && `${expires}T00:00:00Z`, publicKey)}
+    >
+      <Field
+        label={p.access.publicKey}
+        hint={p.access.publicKeyHint}
+        {...bind('publicKey')}
+        rows={4}
+        focus
+        required
+      />
+      <Field label={p.access.optionalName} hint={p.hints.name} {...bind('name')} />
+      <Field
+        label={p.secrets.endsOn}
+        hint={p.hints.expires}
+        type="date"
+        min={tomorrow()}
+        {...bind('expires')}
+      />
     </FormDialog>
   );
 }

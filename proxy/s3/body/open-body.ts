@@ -80,8 +80,8 @@ function decodedBody(wire: BodySource, decoder: AwsChunkedDecoder): BodySource {
 }
 
 function checkedBody(data: BodySource, checks: Checks): BodySource {
-  const { nextChunk } = data;
-  const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
+  const { nextChunk, bytesMax } = data;
+  const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks), bytesMax };
   if (nextChunk === undefined) return body;
   const sha256 = checks.sha256 === undefined ? undefined : createHash('sha256');
   body.nextChunk = async (sizeOf) => {

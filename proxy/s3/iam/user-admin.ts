@@ -4,7 +4,7 @@ import { type Clock, Failure } from '#common';
 import type { ListedCredential } from '#common/credentials';
 import type { Records } from '#objects';
 import { ownerId } from '../access/owner-id.ts';
-import { changeKey, deleteKey, putChosenKey } from './access-keys.ts';
+import { changeKey, checkKeyIsFree, deleteKey, putChosenKey } from './access-keys.ts';
 import { Accounts, type AccountsOptions } from './accounts.ts';
 import { inlinePoliciesMax } from './actions/policy-actions.ts';
 import { checkName, checkPolicy } from './checks.ts';
@@ -115,8 +115,8 @@ export function iamUserAdmin(options: AccountsOptions) {
         const { keys } = await store.users.get(account, name);
         return await Promise.all(keys.map((key) => describeKey(options.records, key)));
       }),
-    createKey: (path: IamUserPath, terms: KeyTerms) =>
-      changes(path, (accounts) => createKey(accounts, { ...options, path, terms })),
+    createKey: (path: IamUserPath, terms: KeyTerms, accessKey?: string) =>
+      changes(path, (accounts) => createKey(accounts, { ...options, path, terms, accessKey })),
     /** IAM calls a suspended key Inactive. Returns whose key it is, if IAM has it. */
     setKeySuspended: (accessKey: string, isSuspended: boolean) =>
       reads(async (accounts) => {
@@ -217,21 +217,32 @@ async function listCredentials(
 interface NewKey {
   readonly path: IamUserPath;
   readonly terms: KeyTerms;
+  /** By default a random one. */
+  readonly accessKey: string | undefined;
   readonly clock: Clock;
   readonly records: Records;
 }
 
 const keysMax = 100;
 
-async function createKey(accounts: Accounts, { path, terms, clock, records }: NewKey) {
+async function createKey(accounts: Accounts, { path, terms, accessKey, clock, records }: NewKey) {
   const { account } = path;
   const { users } = accounts.store;
-  const { name, keys } = await users.get(account, path.name);
+  const user = await users.get(account, path.name);
+  const { name, keys } = user;
   const createdMs = Math.floor(clock.latestUs() / 1000);
   if ((terms.expiresMs ?? Infinity) <= createdMs)
     throw new Failure('invalid', 'bad-arguments', 'The key would have expired. Give a later time');
   if (keys.length >= keysMax)
     throw new Failure('conflict', 'too-many-keys', `${name} has ${keysMax} keys. Delete one first`);
+  if (accessKey !== undefined) {
+    await checkKeyIsFree(accounts, accessKey, undefined);
+    const [secret, state] = [accounts.newSecret(), { ...terms, active: true }];
+    const chosen = { account, user, accessKey, secret, createdMs, grounds: {} };
+    await putChosenKey(accounts, { ...chosen, stateOf: () => state });
+    const described = await describeKey(records, { ...state, id: accessKey, createdMs });
+    return { ...described, secret_key: secret };
+  }
   const { id, secret } = await accounts.createKey(account, name, {});
   const key = { ...terms, id, createdMs, active: true };
   await users.change(account, name, (present) => ({ ...present, keys: [...present.keys, key] }));

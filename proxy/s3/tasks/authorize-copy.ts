@@ -84,7 +84,7 @@ function publicAclOf(system: Fields): string | undefined {
 }
 
 /** The headers of a CopyObject with this result, for the conditions of policies. */
-function headersOf({ source, destination }: TaskPage, key: string, system: Fields) {
+function headersOf({ source, destination, replaces }: TaskPage, key: string, system: Fields) {
   const sse = 'x-amz-server-side-encryption';
   const fallback = encryptionField in system ? undefined : defaultEncryptionOf(destination);
   const kind = system[encryptionField] ?? fallback?.kind;
@@ -92,7 +92,7 @@ function headersOf({ source, destination }: TaskPage, key: string, system: Field
   const until = system[lockUntilField];
   return Object.entries({
     'x-amz-copy-source': `${source.name}/${key}`,
-    'if-none-match': '*',
+    'if-none-match': replaces ? undefined : '*',
     'x-amz-acl': publicAclOf(system),
     'x-amz-storage-class': system[storageClassField],
     [sse]: kind === 'SSE-C' ? undefined : kind,

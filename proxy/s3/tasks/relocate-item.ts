@@ -71,7 +71,7 @@ async function ensureCopy(
   const copying = send({ operation: 'CopyObject', container: destination, key }, async (acting) => {
     authorizeCopy(page, info, acting);
     if (hasChanged(page, item, info)) return 'SourceChanged';
-    if (present === 'other') return 'TargetExists';
+    if (present === 'other' && !page.replaces) return 'TargetExists';
     if (isMove && isLocked(info, acting.request.clock) && !keepsLocks(destination.system))
       return 'ObjectLocked';
     if (present === 'copy' || !needsCopy) return 'done';

@@ -18,6 +18,8 @@ export interface TaskPage extends Pick<TaskTurn, 'clone'> {
   readonly objects: ObjectService;
   /** The source's bucket if the task has no target. */
   readonly destination: Container;
+  /** A copy replaces the object that has its key. No stored task does that. */
+  readonly replaces?: boolean;
 }
 
 /** `uncounted` is the task's own copy among its sources, or what a stopping task passes over. */

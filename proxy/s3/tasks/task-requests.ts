@@ -127,6 +127,7 @@ async function send<T>(
     secure: requester?.isSecure ?? true,
     delegation: {
       caller,
+      account: task.account,
       address: { bucket: container.name, key },
       query: new Map(Object.entries(query ?? {})),
       operation,

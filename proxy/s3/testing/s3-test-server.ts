@@ -23,7 +23,7 @@ import {
 import type { AccessKey, Authenticator, Identity } from '../../authenticator.ts';
 import type { Handler } from '../../exchange.ts';
 import type { RequestRecorder } from '../../request-log/recorder.ts';
-import { createS3Server, createSwiftServer } from '../../server.ts';
+import { createS3Server, createSwiftServer, type S3Server } from '../../server.ts';
 import { type ProxySettings, proxySettings } from '../../settings.ts';
 import { type SwiftSettings, swiftSettings } from '../../swift/settings.ts';
 import { isNodeOnly } from '../../testing/node-only.ts';
@@ -79,7 +79,7 @@ export const testAuthenticator: Authenticator = {
   onRevoked: () => () => undefined,
 };
 
-export interface S3TestServer {
+export interface S3TestServer extends Pick<S3Server, 'listenSftp'> {
   readonly port: number;
   readonly endpoint: string;
   /** Of the Swift listener to the same objects: `…/v1/AUTH_PROJECT`. */
@@ -182,6 +182,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     objects,
     cluster,
     traffic,
+    listenSftp: server.listenSftp,
     flushLogs: () => server.flushLogs(),
     close: async () => {
       await server.close();

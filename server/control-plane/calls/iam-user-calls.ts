@@ -63,7 +63,7 @@ export function withIamUsers(parts: BucketCallParts, keystone: KeystoneCalls): H
       const { project = user.project.id, keyName: name, expiresAtMs: expiresMs } = args;
       if (![user.project.id, user.project.name].includes(project)) await refuse(user);
       return {
-        ...(await iamUsers.createKey(user, { name, expiresMs })),
+        ...(await iamUsers.createKey(user, { name, expiresMs }, args.sshKey)),
         project: user.project.name,
       };
     }),

@@ -86,8 +86,8 @@ export function userCalls(
       return await operator.showUser(name);
     },
     'user-key-list': ({ name }) => operator.listKeys(name),
-    'user-key-create': ({ name, project, keyName, expiresAtMs }) =>
-      operator.createKey(name, { project, name: keyName, expiresAtMs }),
+    'user-key-create': ({ name, project, keyName, expiresAtMs, sshKey }) =>
+      operator.createKey(name, { project, name: keyName, expiresAtMs, accessKey: sshKey }),
     'user-key-delete': ({ name, key }) => operator.deleteKey(name, key),
   };
 }

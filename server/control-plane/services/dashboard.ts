@@ -29,6 +29,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
             masterKeys,
             only: parts.only,
             s3Endpoint: data.endpoints.s3,
+            sftpEndpoint: data.endpoints.sftp,
             ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
             signOnsPath: secretFilePath(folder, context.settings, 'single-sign-on.yaml'),
             api,

@@ -1,9 +1,12 @@
 /** EC2 key pairs of users (OS-EC2), which are the S3 keys. */
 
 import Type from 'typebox';
+import { parseSshKey } from '#common/crypto/ssh-keys';
+import { messageOf } from '#common/failure';
 import type { Route } from '#core/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
+import { badRequest } from '../../failures.ts';
 import { keyPairOf, keyTypes } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import { ownerTarget } from '../actors/users.ts';
@@ -18,6 +21,7 @@ import {
   maySeeSecret,
   newKeyPair,
   refuseDelegated,
+  refuseIamKey,
   refuseRestricted,
 } from './credentials.ts';
 import { describeKeys } from './key-details.ts';
@@ -39,6 +43,13 @@ function ec2View(core: IdentityCore, request: Request, row: CredentialRow): View
 async function ec2Views(core: IdentityCore, request: Request, rows: readonly CredentialRow[]) {
   const details = await describeKeys(core, rows);
   return rows.map((row, at) => ({ ...ec2View(core, request, row), ...details[at] }));
+}
+
+async function readSshKey(text: string | undefined) {
+  if (text === undefined) return undefined;
+  return await parseSshKey(text).catch((error: unknown) => {
+    throw badRequest(`ssh_public_key: ${messageOf(error)}.`);
+  });
 }
 
 export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
@@ -76,6 +87,8 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         tenant_id: fields.id,
         name: Type.Optional(fields.nullable(fields.name)),
         expires_at: Type.Optional(fields.nullable(Type.String({ maxLength: 64 }))),
+        /** Makes it an SSH key, for SFTP. */
+        ssh_public_key: Type.Optional(Type.String({ maxLength: 8_192 })),
       }),
       target,
       handle: async (request) => {
@@ -83,19 +96,16 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         const { tenant_id: projectId, name, expires_at: expiry } = request.body;
         await projects.get(db, projectId);
         const malformed = 'expires_at must be a time in ISO 8601, such as 2030-01-31T12:00:00Z.';
+        const ssh = await readSshKey(request.body.ssh_public_key);
+        const pair = { ...newKeyPair(core.random), ...(ssh && { accessKey: ssh.accessKey }) };
+        if (ssh !== undefined) await refuseIamKey(core, pair);
         const options = {
-          name: name ?? undefined,
+          name: name ?? (ssh?.comment || undefined),
           expiresAtUs: fields.expiryIn(expiry, core.clock, malformed) ?? undefined,
           applicationCredentialId: delegatorOf(request, projectId),
         };
         const row = await core.change((transaction) =>
-          insertKeyPair(
-            core,
-            transaction,
-            { userId: user.id, projectId },
-            newKeyPair(core.random),
-            options,
-          ),
+          insertKeyPair(core, transaction, { userId: user.id, projectId }, pair, options),
         );
         const [credential] = await ec2Views(core, request, [row]);
         return { status: 201, body: { credential } };

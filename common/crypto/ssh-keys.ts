@@ -1,0 +1,35 @@
+/** An SSH key is stored as an access key that is named after it (proxy/sftp/DESIGN.md). */
+import { createPublicKey, hash } from 'node:crypto';
+import { Failure } from '../failure.ts';
+
+const rsaBitsMin = 2048;
+
+/** `text` is as in a `.pub` file. The library is loaded only here, and by the SFTP listener. */
+export async function parseSshKey(text: string) {
+  const refused = (message: string) => new Failure('invalid', 'bad-ssh-key', message);
+  const key = (await import('ssh2')).default.utils.parseKey(text.trim());
+  if (key instanceof Error || (text.match(/^(ssh|ecdsa)-/gm) ?? []).length > 1)
+    throw refused('Give one public Ed25519, ECDSA or RSA key, such as ~/.ssh/id_ed25519.pub');
+  if (key.isPrivateKey()) throw refused('This is a private key. Give the file that ends in .pub');
+  const bits = createPublicKey(key.getPublicPEM()).asymmetricKeyDetails?.modulusLength;
+  if (key.type === 'ssh-dss' || (bits ?? rsaBitsMin) < rsaBitsMin)
+    throw refused('The SSH key is too weak. Create one with `ssh-keygen -t ed25519`');
+  return { accessKey: accessKeyOfSshKey(key.getPublicSSH()), comment: key.comment.slice(0, 64) };
+}
+
+/** `key` is the public key in SSH's wire format. */
+export const accessKeyOfSshKey = (key: Uint8Array): string =>
+  `ssh-${hash('sha256', key, 'base64url')}`;
+
+export const isSshKey = (accessKey: string): boolean => /^ssh-[\w-]{43}$/.test(accessKey);
+
+/** As `ssh-keygen -l` prints it. */
+export const fingerprintOf = (accessKey: string): string =>
+  `SHA256:${accessKey.slice(4).replaceAll('-', '+').replaceAll('_', '/')}`;
+
+/** Any other text stays as it is. */
+export const accessKeyOfFingerprint = (text: string): string =>
+  text.replace(
+    /^SHA256:(.+)$/,
+    (_, digest: string) => `ssh-${digest.replaceAll('+', '-').replaceAll('/', '_')}`,
+  );
