@@ -19,6 +19,7 @@ import { integerOption, numberOption } from './scale/number-options.ts';
 import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
 import { scaleCommand } from './scale/stores/scale-command.ts';
 import { workersCommand } from './scale/workers-command.ts';
+import { sharesCommand } from './share-bench.ts';
 import { renderRows } from './table.ts';
 import { type Dialect, dialects, parseTarget, type Target } from './target.ts';
 import { transfersCommand } from './transfers/transfers-command.ts';
@@ -148,6 +149,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
   program.addCommand(warpCommand(print, log));
   program.addCommand(workersCommand(print, log));
   program.addCommand(featuresCommand(print, log));
+  program.addCommand(sharesCommand(print));
   program.addCommand(transfersCommand(print, log));
   program.addCommand(backupBenchCommand(print, log));
   program.addCommand(neighboursCommand(print, log));

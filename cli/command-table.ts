@@ -7,6 +7,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, URL>
   Storage: {
     bucket: new URL('./commands/buckets/bucket.ts', import.meta.url),
     volume: new URL('./commands/volume/volume.ts', import.meta.url),
+    share: new URL('./commands/share.ts', import.meta.url),
     user: new URL('./commands/users/user.ts', import.meta.url),
     quota: new URL('./commands/buckets/quota.ts', import.meta.url),
     disk: new URL('./commands/disks/disk.ts', import.meta.url),

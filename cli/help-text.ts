@@ -21,7 +21,6 @@ export function renderHelp(showsAll: boolean): string {
   return [
     'Usage: pileus COMMAND [--data DIR] [--json]',
     'Distributed object and block storage: S3, Swift, NBD, iSCSI and OpenStack APIs.',
-    ...(showsAll ? [] : ['']),
     ...lines,
     '',
     `Details: pileus COMMAND --help${showsAll ? '' : '     Every command explained: pileus help --all'}`,

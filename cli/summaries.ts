@@ -2,6 +2,7 @@
 export const summaries = {
   bucket: 'create buckets; websites, versions, restores, space, quotas, access',
   volume: 'create block volumes, export them over NBD or iSCSI, snapshot them',
+  share: 'create shared folders, served over SMB and NFS',
   user: 'create users, and give them S3 keys and access to buckets',
   quota: "show and set a project's limits",
   disk: 'list disks with their health; add, remove and replace them',

@@ -78,6 +78,8 @@ export const operatorSettings: Readonly<Record<string, Partial<Record<Key, strin
     'gateway.nbdMultiConn': 'for a client that needs several connections to one volume',
     'gateway.writeThrough': 'to `always` if you forward the local NBD socket to another machine',
     'gateway.iscsiPort': 'for initiators that know only the standard port',
+    'shares.smbPort': 'if the machine runs another SMB server',
+    'shares.nfsPort': 'if the machine runs another NFS server',
     'volume.restorableMs': 'to have more time to undo a deletion',
     'volume.mirrorIntervalMs': 'to lose fewer writes in a failover, or to send less often',
   },

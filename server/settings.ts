@@ -35,6 +35,7 @@ import { proxySettings } from '#proxy/settings';
 import { swiftSettings } from '#proxy/swift/settings';
 import { clusterSettings } from '#quorum/settings';
 import { replicatorSettings } from '#replicator/settings';
+import { shareSettings } from '#shares/settings';
 import { storageNodeSettings } from '#storage-node/settings';
 import { wireSettings } from '#wire/settings';
 import { defaultsWithin } from './memory-budget.ts';
@@ -226,6 +227,7 @@ export const settingsSections = {
   identity: identitySettings,
   image: imageSettings,
   volume: volumeSettings,
+  shares: shareSettings,
   secret: secretSettings,
   orchestration: orchestrationSettings,
   metering: meteringSettings,

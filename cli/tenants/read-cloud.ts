@@ -3,6 +3,7 @@
 import { Failure, inParallel, isFailure } from '#common';
 import { fingerprintOf, isSshKey } from '#common/crypto/ssh-keys';
 import type { UserSummary } from '#core/control/calls/call-results';
+import type { ShareSummary } from '#core/control/calls/share-call-table';
 import type { Cursor } from '#core/control/calls/storage-call-table';
 import {
   type ProjectPage,
@@ -68,6 +69,7 @@ export async function readCloud(call: Call, wanted: Tenants = {}): Promise<Cloud
         : [iamUsers.get(project), wanted.projects?.get(project)?.iamUsers];
     users?.set(name, await readUser(call, cloud, { summary, project, wanted: ofFile?.get(name) }));
   });
+  const shares = await call('share-list', {}).catch(noneBefore08);
   await inParallel([...cloud.projects], callsInFlightMax, async ([name, project]) => {
     const ofFile = [...(wanted.projects?.get(name)?.volumes?.keys() ?? [])];
     project.iamUsers = iamUsers.get(name);
@@ -77,18 +79,28 @@ export async function readCloud(call: Call, wanted: Tenants = {}): Promise<Cloud
       iam: byProject.get(name) ?? [],
     });
     const volumes = await call('tenant-volume-list', { project: name, names: ofFile });
-    project.volumes = volumesOf(cloud, name, volumes);
+    const isShare = (id: string) => shares.some((one) => one.id === id);
+    project.volumes = volumesOf(
+      cloud,
+      name,
+      volumes.filter(({ id }) => !isShare(id)),
+    );
+    project.shares = sharesOf(
+      shares.filter((one) => one.project_id === cloud.projectIds.get(name)),
+    );
   });
   await readTargets(call, cloud);
   return cloud;
 }
 
+/** Release 0.7 has neither targets nor shares. */
+function noneBefore08(error: unknown): never[] {
+  if (isFailure(error, 'missing') || isFailure(error, 'invalid')) return [];
+  throw error;
+}
+
 async function readTargets(call: Call, { targets, undescribed }: Cloud): Promise<void> {
-  const all = await call('target-list', {}).catch((error: unknown) => {
-    // Release 0.7 stores none.
-    if (isFailure(error, 'missing') || isFailure(error, 'invalid')) return [];
-    throw error;
-  });
+  const all = await call('target-list', {}).catch(noneBefore08);
   for (const { name, url, projects, audit, format, timeout_ms: timeout, follows_setting } of all) {
     if (follows_setting) undescribed.push(`target ${name}: s3.notificationTargets defines it`);
     else if (url.includes('***')) undescribed.push(`target ${name}: its URL may hold a secret`);
@@ -256,6 +268,17 @@ function settingsOf(one: BucketSettings): Bucket {
     tags: new Map(one.tags),
   };
 }
+
+const sharesOf = (all: readonly ShareSummary[]) =>
+  new Map(
+    all.map(({ name, size, smb, nfs, snapshots, encrypted }) => [
+      name,
+      {
+        ...{ size: size * 2 ** 30, smb: smb !== null, nfs: nfs?.networks ?? [] },
+        ...{ snapshots: countsOf(snapshots ?? 'none'), encrypt: encrypted },
+      },
+    ]),
+  );
 
 function volumesOf(cloud: Cloud, project: string, all: readonly VolumeSettings[]) {
   const volumes = new Map<string, Volume>();

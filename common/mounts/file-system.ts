@@ -102,8 +102,9 @@ export async function requireWritable(
   const refusal = (kind: 'busy' | 'conflict', cause: string) =>
     new Failure(kind, 'mount-unwritable', `The mount on ${folder} cannot be written: ${cause}`);
   if (device.isDead) throw refusal('conflict', `${device.problem}`);
-  // Only the folder's access time changes.
-  const write = ['sh', '-ec', 'touch -ac "$0"; sync "$0"', folder];
+  // Only an access time changes. The clone of a share has an immutable root, with `files` in it.
+  const touch = 'touch -ac "$0" || { [ -d "$0/files" ] && touch -ac "$0/files"; } || exit';
+  const write = ['sh', '-ec', `${touch}; sync "$0"`, folder];
   // A tool that waits for the device cannot be killed, and must not keep this process alive.
   const writing = tryTool(write, { ...waiting, isBackground: !isPatient });
   const ended = new AbortController();

@@ -8,6 +8,7 @@ export type Feature =
   | 'containers'
   | 'containerImages'
   | 'mounts'
+  | 'shares'
   | 'csi'
   | 'libvirt'
   | 'guest'
@@ -100,6 +101,10 @@ const debian: DistributionFamily = {
     ],
     libvirt: ['libvirt-clients', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     mounts: ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
+    shares: [
+      ...['samba', 'samba-vfs-modules', 'nfs-ganesha', 'nfs-ganesha-vfs', 'bubblewrap'],
+      ...['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
+    ],
     csi: ['e2fsprogs', 'libnbd-bin', 'xfsprogs'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
@@ -149,6 +154,7 @@ const fedora: DistributionFamily = {
     containerImages: ['skopeo', 'umoci', 'bubblewrap', 'e2fsprogs', 'qemu-img', 'xz', 'zstd'],
     libvirt: ['libvirt-client', 'nbdfuse', 'qemu-img'],
     mounts: ['e2fsprogs', 'nbdfuse', 'qemu-img'],
+    shares: ['samba', 'nfs-ganesha-vfs', 'bubblewrap', 'e2fsprogs', 'nbdfuse', 'qemu-img'],
     csi: ['e2fsprogs', 'nbdfuse', 'xfsprogs'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
@@ -206,6 +212,7 @@ const unknown: DistributionFamily = {
     containerImages: ['skopeo', 'umoci', 'bwrap', 'mkfs.ext4', 'qemu-img', 'xz', 'zstd'],
     libvirt: ['virsh', 'nbdfuse', 'qemu-storage-daemon'],
     mounts: ['mkfs.ext4', 'nbdfuse', 'nbdinfo', 'qemu-storage-daemon', 'qemu-img'],
+    shares: ['smbd', 'ganesha.nfsd', 'bwrap', 'mkfs.ext4', 'nbdfuse', 'qemu-storage-daemon'],
     csi: ['mkfs.ext4', 'mkfs.xfs', 'nbdfuse'],
     guest: [],
     demo: ['openstack', 'ssh'],

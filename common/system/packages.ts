@@ -51,9 +51,12 @@ export function ensurePackages(names: readonly string[], why: string): void {
 /** These packages start services of the same name, but the cloud and the tests run their own. */
 const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
-    ? packages.filter((name) =>
-        /^(ovn|openvswitch)-|^(tgt|haproxy|prometheus|suricata|strongswan-starter)$/.test(name),
-      )
+    ? packages.flatMap((name) => {
+        if (name === 'samba') return ['smbd', 'nmbd'];
+        const services =
+          /^(ovn|openvswitch)-|^(tgt|haproxy|prometheus|suricata|strongswan-starter|nfs-ganesha)$/;
+        return services.test(name) ? [name] : [];
+      })
     : [];
 
 const installMsMax = 600_000;

@@ -10,6 +10,7 @@ const route = routesFor<Caller>();
 const reads = [
   ...['tenant-project-list', 'tenant-bucket-list', 'tenant-user-show', 'tenant-volume-list'],
   ...['user-list', 'tenant-iam-list', 'forecast-code', 'target-list', 'target-compare'],
+  'share-list',
 ] as const satisfies readonly CallName[];
 
 /** None deletes a bucket or a volume. */
@@ -19,6 +20,7 @@ const changes = [
   ...['bucket-create', 'bucket-quota', 'bucket-set', 'tenant-public-set', 'user-key-suspend'],
   ...['user-role', 'user-password', 'user-enable', 'user-disable', 'user-key-delete'],
   ...['volume-create', 'volume-set', 'volume-extend', 'target-set', 'target-remove'],
+  ...['share-create', 'share-set'],
 ] as const satisfies readonly CallName[];
 
 export type TenantCallName = (typeof reads)[number] | (typeof changes)[number];

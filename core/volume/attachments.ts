@@ -2,6 +2,7 @@
  * Attachments, in three stages: reserved, connected and in use. The engine's attachment has the ID
  * of the row, so connecting is idempotent and the connection ends with the row.
  */
+
 import { isIPv6 } from 'node:net';
 import { unlessMissing } from '#core/operations';
 import { deleteRows, insertRows, updateRows } from '#core/state';
@@ -15,6 +16,7 @@ import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
 import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
 import { findRow, touchRow } from './rows.ts';
+import { refuseShare } from './shares/share-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
@@ -46,6 +48,7 @@ export async function reserve(
   reservation: Reservation,
 ): Promise<AttachmentRow> {
   refuseMirror(volume);
+  refuseShare(volume, 'attached');
   const { status, attachments } = await volumeDetailsOf(transaction, volume);
   const shared =
     volume.multiattach === 1 &&

@@ -17,6 +17,7 @@ import type { MirrorLink, VolumeMirrors } from './mirrors/mirror-link.ts';
 import { quotaDeclarations, resourceOf } from './quota-declarations.ts';
 import type { BackupCatalog } from './recovery/backup-catalog.ts';
 import type { VolumeSettings } from './settings.ts';
+import { type ShareAccess, SharePublisher } from './shares/publisher.ts';
 import type { VolumeTables } from './tables.ts';
 
 export interface VolumeCoreOptions extends ServiceParts {
@@ -33,6 +34,8 @@ export interface VolumeCoreOptions extends ServiceParts {
   /** Without it, no volume can be replicated. */
   readonly regions?: MirrorLink | undefined;
   readonly users: Users;
+  /** Without it, no machine serves shares. */
+  readonly shares?: ShareAccess;
   /** The servers of this cloud that have the volume as a disk. */
   readonly serversOf: (
     volumeId: string,
@@ -58,6 +61,13 @@ export interface VolumeCoreOptions extends ServiceParts {
 
 /** The size is a fraction after `pileus volume extend` to less than a whole GiB. */
 export type OnGrown = (volumeId: string, sizeGib: number) => Promise<void>;
+
+const noServers: ShareAccess = {
+  smbPort: 0,
+  nfsPort: 0,
+  serve: async () => [],
+  flush: async () => {},
+};
 
 export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly operations: Operations;
@@ -85,12 +95,14 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly regions: MirrorLink | undefined;
   /** Starts the mirrors at its first call. */
   readonly mirrors: () => Promise<VolumeMirrors>;
+  readonly shares: SharePublisher;
   private readonly declared = new Set<string>();
 
   constructor(options: VolumeCoreOptions, mirrors: VolumeCore['mirrors']) {
     super(options);
     this.regions = options.regions;
     this.mirrors = mirrors;
+    this.shares = new SharePublisher(this, options.shares ?? noServers);
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.engine = options.engine;

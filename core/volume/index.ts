@@ -29,6 +29,8 @@ export type { VolumeRecovery } from './recovery/volume-recovery.ts';
 export { parseSchedule, planPruning } from './schedules/schedule.ts';
 export type { ScheduleView } from './schedules/schedule-rows.ts';
 export { volumeSettings } from './settings.ts';
+export type { ShareAccess } from './shares/publisher.ts';
+export type { ShareView } from './shares/share-views.ts';
 export { currentVolumeUsage } from './status/usage.ts';
 export type { VolumeCredentials } from './volume-credentials.ts';
 export { type BlockStorage, createBlockStorage } from './volume-service.ts';

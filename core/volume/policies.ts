@@ -29,8 +29,9 @@ export const volumeRules: PolicyRules = {
   ...named('volume', 'attachment_get attachment_get_all', reader),
   ...named('volume', 'attachment_create attachment_update attachment_delete', member),
   ...named('volume', 'attachment_complete multiattach_bootable_volume', member),
-  ...named('volume', 'export_get', reader),
+  ...named('volume', 'export_get share_get', reader),
   ...named('volume', 'export_create export_delete', member),
+  ...named('volume', 'share_create share_update share_delete', member),
   ...named('volume', 'force_delete', admin),
 
   ...named(`${extension}:volume_actions`, 'upload_image attach detach reserve unreserve', member),

@@ -1,4 +1,5 @@
 /** The volume service's HTTP API: its routes, policy and error format. */
+
 import { apiService, type MountableService, Policy, type RequestLine, type Route } from '#core/api';
 import type { VolumeCaller } from './caller.ts';
 import type { VolumeCore } from './core.ts';
@@ -21,6 +22,7 @@ import { metadataRoutes } from './resources/metadata.ts';
 import { quotaRoutes } from './resources/quota-sets.ts';
 import { scheduleRoutes } from './resources/schedules.ts';
 import { serviceRoutes } from './resources/services.ts';
+import { shareRoutes } from './resources/shares.ts';
 import { snapshotActionRoutes } from './resources/snapshot-actions.ts';
 import { snapshotRoutes } from './resources/snapshots.ts';
 import { statisticsRoutes } from './resources/statistics.ts';
@@ -50,6 +52,7 @@ export function volumeApiRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     ...attachmentRoutes(core),
     ...exportRoutes(core),
     ...scheduleRoutes(core),
+    ...shareRoutes(core),
     ...undoPointRoutes(core),
     ...statisticsRoutes(core),
     ...backupRoutes(core),

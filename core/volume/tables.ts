@@ -49,6 +49,9 @@ export type VolumeRow = ResourceColumns & {
   readonly needs_adoption?: number | undefined;
   /** What it counts against the quota beyond its size (`kept-data.ts`). */
   readonly kept_gib?: number | undefined;
+  /** Set for a volume that is served as a folder (`shares/share-rules.ts`). */
+  readonly share_name?: string | null | undefined;
+  readonly share_json?: string | null | undefined;
   readonly updated_at_us: number;
 };
 

@@ -11,6 +11,7 @@ import type { OperatorParts } from './operator/parts.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { Scheduler } from './schedules/scheduler.ts';
 import { type Authenticate, volumeService } from './service.ts';
+import { shareStatus } from './shares/share-views.ts';
 import { withStuckMessage } from './status/operations.ts';
 import { VolumeCredentials } from './volume-credentials.ts';
 import { consistentType } from './volume-details.ts';
@@ -39,6 +40,7 @@ export interface BlockStorage {
   /** The background jobs, which run once they are started. */
   readonly scheduler: Scheduler;
   readonly keptData: KeptData;
+  readonly shares: { start(): Promise<void>; status(): ReturnType<typeof shareStatus> };
   readonly credentials: VolumeCredentials;
   /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
@@ -83,10 +85,14 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     recovery: volumeRecovery(core),
     scheduler: new Scheduler(core),
     keptData: new KeptData(core),
+    shares: { start: () => core.shares.start(), status: () => shareStatus(core) },
     credentials: new VolumeCredentials(core),
     onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,
-    close: async () => (await mirrors)?.close(),
+    close: async () => {
+      await core.shares.close();
+      await (await mirrors)?.close();
+    },
   };
 }
 

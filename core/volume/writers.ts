@@ -5,12 +5,14 @@
  *   - The volume's own row names every other holder, since exports write without the control plane.
  *     `refuseClients` reads it for the request, and the workflow again once it has the volume.
  */
+
 import { findRows } from '#core/state';
 import type { VolumeCore } from './core.ts';
 import type { Tx } from './database.ts';
 import type { EngineWriter } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
 import { volumeFailure } from './failures.ts';
+import { isShare, refuseShare, termsOf } from './shares/share-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 
@@ -52,6 +54,7 @@ export async function whyInUse({ engine }: VolumeCore, id: string, change: Chang
 }
 
 export async function refuseClients(core: VolumeCore, id: string, change: Change): Promise<void> {
+  await refuseServed(core, id, change);
   const why = await whyInUse(core, id, change);
   if (why !== undefined)
     throw volumeFailure(refusals[change], { why, problem: 'volume-has-client' });
@@ -59,11 +62,12 @@ export async function refuseClients(core: VolumeCore, id: string, change: Change
 
 /** Like `refuseClients`, but allows readers. */
 export async function refuseWriters(
-  { engine }: VolumeCore,
+  core: VolumeCore,
   id: string,
   { change }: { readonly change: Change },
 ): Promise<void> {
-  const [writer] = await engine.writers(id);
+  await refuseServed(core, id, change);
+  const [writer] = await core.engine.writers(id);
   if (writer !== undefined)
     throw volumeFailure(refusals[change], {
       why: whyWritten(id, change, writer),
@@ -71,8 +75,15 @@ export async function refuseWriters(
     });
 }
 
+/** A share counts as written also while no machine serves it. */
+async function refuseServed({ db }: VolumeCore, id: string, change: Change): Promise<void> {
+  const [row] = await findRows(db, 'volume', { id });
+  if (isShare(row) && !(change === 'deleted' && termsOf(row).isStopped)) refuseShare(row, change);
+}
+
 /** Before a reservation, which refuses a volume with attachments by itself. */
 export async function refuseOtherClient(core: VolumeCore, row: VolumeRow): Promise<void> {
+  refuseShare(row, 'attached');
   if (row.multiattach === 1) return;
   const why = await whyInUse(core, row.id, 'attached');
   if (why !== undefined && (await volumeDetailsOf(core.db, row)).status === 'available')

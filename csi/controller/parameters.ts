@@ -9,6 +9,8 @@ import { badRequest, type CapacityRange, type Pairs } from '../protocol/requests
 export interface ClassParameters {
   readonly type: string | undefined;
   readonly snapshots: string | undefined;
+  /** Those of the nodes, with commas between them. Only a volume for several nodes uses them. */
+  readonly networks: string | undefined;
   readonly isEncrypted: boolean;
   /** The scheduler hints for the limits. */
   readonly limits: Pairs;
@@ -16,7 +18,7 @@ export interface ClassParameters {
   readonly description: string | undefined;
 }
 
-const names = ['type', 'snapshots', 'encrypted', 'iops', 'bytesPerSecond'];
+const names = ['type', 'snapshots', 'encrypted', 'iops', 'bytesPerSecond', 'networks'];
 /** Kubernetes adds these. */
 const ownPrefix = 'csi.storage.k8s.io/';
 
@@ -37,6 +39,7 @@ export function parseParameters(parameters: Pairs): ClassParameters {
   return {
     type,
     snapshots,
+    networks: parameters.networks,
     isEncrypted: encrypted === 'true',
     limits: {
       ...(iops !== undefined && { 'pileus:iops': limitOf('iops', iops, '3000') }),

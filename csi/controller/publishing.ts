@@ -5,6 +5,7 @@
  *   3. Saves what an interrupted formatting may have left, since the node will discard that.
  *   4. Creates the node's credential, which can take this volume with this export, and no more.
  */
+
 import { Failure, isFailure } from '#common/failure';
 import {
   type Credential,
@@ -18,8 +19,17 @@ import {
   type VolumeExport,
 } from '#common/volume-client/volume-api';
 import { isNodeId, nodeLabelOf } from '../node-id.ts';
-import { type OfVolume, required, supported, type VolumeCapability } from '../protocol/requests.ts';
+import {
+  badRequest,
+  isShared,
+  notShared,
+  type OfVolume,
+  required,
+  supported,
+  type VolumeCapability,
+} from '../protocol/requests.ts';
 import { formattingKey, formattingSnapshotName, usedKey } from '../volume-marks.ts';
+import { publishShare } from './shares.ts';
 
 type OnNode = OfVolume & { readonly nodeId: string };
 
@@ -29,12 +39,15 @@ export async function publishVolume(
 ) {
   const { volumeId, nodeId } = request;
   required(nodeId, 'node_id');
-  supported(request.volumeCapability);
+  const capability = supported(request.volumeCapability);
   await api.getSettled('volume', volumeId);
   if (!isNodeId(nodeId)) {
     const message = `${nodeId} is not the ID of a node of this driver. See: kubectl describe csinode`;
     throw new Failure('missing', 'not-found', message);
   }
+  const shared = await publishShare(api, volumeId);
+  if (shared !== undefined) return shared;
+  if (isShared(capability)) throw badRequest(notShared);
   let own: VolumeExport | undefined;
   for (const one of await api.exportsOf(volumeId))
     if (one.name === nodeId && one.status === 'attached') own = one;

@@ -1,4 +1,5 @@
 /** Creates, extends and deletes volumes. A volume's name is the key by which a call is repeated. */
+
 import { hash } from 'node:crypto';
 import { Failure, isFailure } from '#common/failure';
 import {
@@ -9,7 +10,10 @@ import {
   type VolumeApi,
 } from '#common/volume-client/volume-api';
 import {
+  badRequest,
   type CapacityRange,
+  isShared,
+  notShared,
   type OfVolume,
   type Pairs,
   required,
@@ -19,6 +23,7 @@ import {
 } from '../protocol/requests.ts';
 import { formattingKey, formattingSnapshotName, usedKey } from '../volume-marks.ts';
 import { type ClassParameters, fits, givenIn, parseParameters, sizeGibFor } from './parameters.ts';
+import { createShare, findShare } from './shares.ts';
 
 export interface CreateVolume {
   readonly name: string;
@@ -38,6 +43,12 @@ export async function createVolume(api: VolumeApi, request: CreateVolume) {
   const { name, capacityRange, volumeContentSource: contentSource } = request;
   for (const one of required(request.volumeCapabilities, 'volume_capabilities')) supported(one);
   const parameters = parseParameters(request.parameters);
+  if (request.volumeCapabilities.some(isShared)) {
+    if (contentSource === null) return await createShare(api, request, parameters);
+    throw badRequest(
+      'A volume for several nodes starts empty. Remove its dataSource, or choose ReadWriteOnce',
+    );
+  }
   const { id, isNew } = await api.ensureNamed('volume', name, () =>
     creationOf(api, request, parameters),
   );
@@ -106,11 +117,13 @@ export async function deleteVolume(api: VolumeApi, { volumeId: id }: OfVolume): 
   if (volume === undefined) return;
   const refusal = (why: string) =>
     new Failure('conflict', 'volume-in-use', `Volume ${id} cannot be deleted, because ${why}`);
-  if (volume.status !== 'available' && !volume.status.startsWith('error'))
+  const isShare = (await findShare(api, id)) !== undefined;
+  if (!isShare && volume.status !== 'available' && !volume.status.startsWith('error'))
     throw refusal(`it is ${volume.status}. See: pileus volume attachments ${id}`);
   const snapshots = () => api.list('snapshot', { volume_id: id });
   const kept = (await snapshots()).find((one) => !isAutomatic(one));
   if (kept !== undefined) throw refusal(`it has the snapshot ${kept.id}. Delete that first`);
+  if (isShare) return void (await api.send('DELETE', `shares/${id}`));
   await api.setSchedule(id, 'none');
   for (const snapshot of await snapshots())
     if (isAutomatic(await api.findSettled('snapshot', snapshot.id)))
@@ -130,7 +143,7 @@ export async function expandVolume(
     if ((await api.getSettled('volume', id)).size < sizeGib)
       throw operationFailed(`Volume ${id} could not be extended`);
   }
-  return { capacityBytes: sizeGib * gib, nodeExpansionRequired: true };
+  return { capacityBytes: sizeGib * gib, nodeExpansionRequired: !(await findShare(api, id)) };
 }
 
 export async function validateCapabilities(
@@ -139,6 +152,13 @@ export async function validateCapabilities(
 ) {
   const volumeCapabilities = required(request.volumeCapabilities, 'volume_capabilities');
   await api.getSettled('volume', required(request.volumeId, 'volume_id'));
-  const message = volumeCapabilities.map(whyUnsupported).find((why) => why !== undefined);
+  const isShare = (await findShare(api, request.volumeId)) !== undefined;
+  const whyUnfit = (one: VolumeCapability) => {
+    if (isShare) return one.block === null ? undefined : 'A share is no block device';
+    return isShared(one) ? notShared : undefined;
+  };
+  const message = volumeCapabilities
+    .map((one) => whyUnsupported(one) ?? whyUnfit(one))
+    .find(Boolean);
   return message === undefined ? { confirmed: { volumeCapabilities } } : { message };
 }

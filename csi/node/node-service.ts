@@ -1,4 +1,5 @@
 /** The CSI Node service. Its state is the mount table and a folder for each staged volume. */
+
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '#common';
@@ -18,6 +19,7 @@ import {
 import type { Calls } from '../protocol/serve.ts';
 import { clearDefect, findDefect } from './defects.ts';
 import { mountAt, mountsOf, pathIn } from './mount-table.ts';
+import { isShareMount, mountShare } from './share-target.ts';
 import {
   type NodeParts,
   notPublished,
@@ -30,6 +32,7 @@ import { bindTarget, removeTarget } from './targets.ts';
 type AtPath = OfVolume & { readonly path: string };
 
 interface NodeStage extends OfVolume {
+  readonly publishContext: Pairs;
   readonly stagingTargetPath: string;
   readonly volumeCapability: VolumeCapability | null;
 }
@@ -65,9 +68,10 @@ export function nodeService(parts: NodeService, clock: Clock): Calls {
   return {
     NodeGetCapabilities: () => ({ capabilities: capabilities.map((type) => ({ rpc: { type } })) }),
     NodeGetInfo: () => ({ nodeId: parts.nodeId }),
-    NodeStageVolume: (request: NodeStage & { readonly publishContext: Pairs }) => {
+    NodeStageVolume: (request: NodeStage) => {
       const capability = supported(request.volumeCapability);
       const staged = stagingOf(request);
+      if (request.publishContext.share !== undefined) return undefined;
       const api = parts.apiFor(request.publishContext);
       if (api === undefined) throw notPublished(request.volumeId);
       return alone(request.volumeId, () => stageVolume({ ...parts, api }, staged, capability));
@@ -80,7 +84,12 @@ export function nodeService(parts: NodeService, clock: Clock): Calls {
         capability: supported(request.volumeCapability),
         isReadOnly: request.readonly,
       };
-      return alone(request.volumeId, () => bindTarget(stagingOf(request), target));
+      const { volumeId, publishContext } = request;
+      return alone(volumeId, () =>
+        publishContext.share === undefined
+          ? bindTarget(stagingOf(request), target)
+          : mountShare(publishContext, target),
+      );
     },
     NodeUnpublishVolume: ({ volumeId, path }: AtPath) =>
       alone(required(volumeId, 'volume_id'), () => removeTarget(pathIn(path, 'target_path'))),
@@ -101,14 +110,19 @@ const notHere = ({ volumeId, path }: AtPath) =>
 
 async function statisticsOf(staged: Staged) {
   const { device, path } = staged;
+  if (isShareMount(path)) return { usage: await usageAt(path) };
   const mount = mountAt(path);
   if (mount === undefined || mount.device !== device.path) throw notHere(staged);
   const problem = device.problem ?? findDefect(device);
   const volumeCondition = { abnormal: problem !== undefined, message: problem ?? 'Connected' };
   if (mount.isRaw || device.isDead)
     return { usage: [{ unit: 'BYTES', total: device.sizeBytes }], volumeCondition };
+  return { usage: await usageAt(path), volumeCondition };
+}
+
+async function usageAt(path: string) {
   const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
-  const usage = [
+  return [
     {
       unit: 'BYTES',
       total: blocks * bsize,
@@ -117,7 +131,6 @@ async function statisticsOf(staged: Staged) {
     },
     { unit: 'INODES', total: files, used: files - ffree, available: ffree },
   ];
-  return { usage, volumeCondition };
 }
 
 async function expand(staged: Staged, requiredBytes: number) {

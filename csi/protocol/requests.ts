@@ -30,16 +30,25 @@ export function required<T>(value: T | null, name: string): T {
 }
 
 export const isReaderOnly = ({ accessMode }: VolumeCapability): boolean =>
-  accessMode?.mode === 'SINGLE_NODE_READER_ONLY';
+  accessMode?.mode.endsWith('_READER_ONLY') === true;
+
+export const isShared = ({ accessMode }: VolumeCapability): boolean =>
+  accessMode?.mode.startsWith('MULTI_NODE_') === true;
 
 export function whyUnsupported({ block, mount, accessMode }: VolumeCapability): string | undefined {
   if (block === null && mount === null) return 'The capability is neither block nor mount';
-  if (!String(accessMode?.mode).startsWith('SINGLE_NODE_'))
-    return 'A volume is used by one node at a time. Choose ReadWriteOnce or ReadWriteOncePod';
+  if (!/^(SINGLE|MULTI)_NODE_/.test(String(accessMode?.mode)))
+    return 'The capability has no access mode';
+  if (block !== null && isShared({ block, mount, accessMode }))
+    return 'A raw block volume is used by one node at a time. Choose ReadWriteOnce or ReadWriteOncePod';
   if (mount?.fsType && !fileSystems.some((type) => type === mount.fsType))
     return `The file system ${mount.fsType} is not supported. Choose ${fileSystems.join(' or ')}`;
   return undefined;
 }
+
+/** For a volume that is no share. */
+export const notShared =
+  'The volume is used by one node at a time. Choose ReadWriteOnce or ReadWriteOncePod';
 
 export function supported(capability: VolumeCapability | null): VolumeCapability {
   const given = required(capability, 'volume_capability');

@@ -29,6 +29,7 @@ const Firewalls = lazy(async () => (await import('./security/firewalls.tsx')).Fi
 const Detection = lazy(async () => (await import('./security/detection.tsx')).Detection);
 const Vpn = lazy(async () => (await import('./vpn/vpn.tsx')).Vpn);
 const Account = lazy(async () => (await import('./access/account.tsx')).Account);
+const Shares = lazy(async () => (await import('./volumes/shares.tsx')).Shares);
 const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
 const balancers = () => import('./balancers/balancers.tsx');
 const Balancers = lazy(async () => (await balancers()).Balancers);
@@ -120,6 +121,14 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           icon: 'volume',
           create: w.forms.volume,
           show: ([id]) => (id ? <VolumePage key={id} id={id} /> : <Volumes />),
+        },
+        {
+          name: 'shares',
+          needs: 'volumes',
+          label: w.nav.shares,
+          icon: 'folder',
+          create: w.forms.share,
+          show: ([id]) => <Shares id={id} />,
         },
       ],
     ],

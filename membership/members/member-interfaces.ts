@@ -93,7 +93,7 @@ export interface SharedAddress {
 }
 
 export interface SharedListeners {
-  /** The open NBD connections at that host. Their clients have no timeout and no ping. */
+  /** The open NBD, SMB and NFS connections at that host, whose clients may wait in silence. */
   connections(): Iterable<ClientConnection>;
   /** Closes the open connections. Later ones are not refused, but wait for `close`. */
   disconnect(): void;

@@ -16,6 +16,7 @@ export type ProblemKind =
   | 'restarts'
   | 'background-work'
   | 'snapshot-schedule'
+  | 'share'
   | 'backup'
   | 'restore'
   | 'region'

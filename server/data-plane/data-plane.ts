@@ -38,6 +38,7 @@ import { type LazyRegions, lazyRegions } from './regions/lazy-regions.ts';
 import { openStatus } from './status.ts';
 import { openStorage, type Storage } from './storage.ts';
 import { openVerifier, verifyCalls } from './verifier.ts';
+import { LazyShares } from './volumes/lazy-shares.ts';
 import { openVolumes } from './volumes/open-volumes.ts';
 import { explainingAbsence } from './volumes/restoring.ts';
 
@@ -52,6 +53,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly migration: MigrationControl;
   readonly backups: Backups;
   readonly keys: Keys;
+  readonly shares: LazyShares;
   /** The sum over all workers. */
   allMetrics(): Promise<Metrics>;
   /** What the control plane may use. */
@@ -124,6 +126,7 @@ export async function openDataPlane(
     migration,
     backups,
     keys,
+    shares: new LazyShares(plane, context),
     recorder: overview.recorder,
   };
   const targets = openTargetCalls(plane, context, opened);
@@ -184,6 +187,7 @@ function forControlPlane(
     }),
     gateway: explainingAbsence(gatewayCalls(plane.gateway), plane.gateway.isRestoring),
     isRestoring: plane.gateway.isRestoring,
+    shares: plane.shares.calls,
     hosts: { listen: () => listener.listen(), dismiss: async (name) => listener.dismiss(name) },
     doubtfulS3Documents: (...call) => suspectS3Documents(plane, ...call),
     storedAccounts: async () => {

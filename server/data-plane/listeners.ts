@@ -35,12 +35,14 @@ export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<
 
 /** NBD and the cluster port. */
 export async function listenForVolumes(
-  { gateway, baseAddress, clusterPort }: OpenedDataPlane,
+  { gateway, baseAddress, clusterPort, shares }: OpenedDataPlane,
   { log }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const nbd = await gateway.listen(baseAddress);
   opened.add(() => nbd.close());
+  opened.add(() => shares.close());
+  await shares.open();
   opened.add(() => clusterPort.listener.close());
   // The control plane retries, and reports a failure as an outage of its service `hosts`.
   await clusterPort.listener.listen().catch((error: unknown) => {

@@ -32,6 +32,7 @@ export interface Objects {
   /** Like the authenticator's `isProjectOpen`, but a yes needs no quorum of members. */
   wasProjectOpen(id: string): Promise<boolean>;
   readonly findKnownHolder: ReturnType<typeof followIdentity>['findKnownHolder'];
+  readonly s3KeysOf: ReturnType<typeof followIdentity>['s3KeysOf'];
   projectIds(): Promise<readonly string[]>;
   /** The main thread's traffic, and what has been collected from the other workers. */
   readonly traffic: TrafficCounts;
@@ -85,6 +86,7 @@ export function openObjects(
     iamChanges: context.workers?.counters.iamChanges ?? new Int32Array(1),
     wasProjectOpen: follower.wasProjectOpen,
     findKnownHolder: follower.findKnownHolder,
+    s3KeysOf: follower.s3KeysOf,
     projectIds,
     traffic: new TrafficCounts(),
     identityChanged: async () => {

@@ -6,6 +6,7 @@
 
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { SuspectDocument } from '#common';
+import type { ShareServers } from '#common/share-plan';
 import type { RawHandler } from '#core/api';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { IdentitySource } from '#core/identity/follower';
@@ -36,6 +37,7 @@ export interface DataPlane {
   readonly objects: ObjectStore;
   readonly targets: TargetCalls;
   readonly gateway: GatewayCalls;
+  readonly shares: ShareServers;
   /** Whether volumes are still coming back from a backup of the whole cloud. */
   isRestoring(): Promise<boolean>;
   /** The cluster port. `listen` fails with the reason if it cannot be opened. */

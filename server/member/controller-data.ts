@@ -18,6 +18,11 @@ export function controllerData(
 ): () => DataPlane {
   const { mesh, identity } = core;
   mesh.offer<DataCalls>('data', { takeTraffic: data.takeTraffic, dismiss: data.hosts.dismiss });
+  mesh.offer<DataPlane['shares']>('shares', data.shares);
+  const onAll = async <Answer>(invoke: (server: DataPlane['shares']) => Promise<Answer>) => {
+    const [own, others] = await Promise.all([invoke(data.shares), mesh.gather('shares', invoke)]);
+    return [own, ...others.values()];
+  };
   return () => ({
     ...data,
     endpoints: access.endpoints(),
@@ -28,6 +33,10 @@ export function controllerData(
       const others = await mesh.gather('data', (peer: DataCalls) => peer.takeTraffic());
       for (const taken of [await data.takeTraffic(), ...others.values()]) counts.add(taken);
       return counts.take();
+    },
+    shares: {
+      serve: async (plan) => (await onAll((server) => server.serve(plan))).flat(),
+      flush: async (id) => void (await onAll((server) => server.flush(id))),
     },
     hosts: {
       ...data.hosts,

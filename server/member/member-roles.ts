@@ -16,6 +16,7 @@ export const memberRoles: readonly MemberRole<RoleMember>[] = [
     (await import('#membership/maintenance/maintenance-role')).maintenanceRole(...role),
   async (...role) => (await import('./overview-role.ts')).overviewRole(...role),
   async (...role) => (await import('./requests-role.ts')).requestsRole(...role),
+  async (...role) => (await import('./shares-role.ts')).sharesRole(...role),
   async (...role) => (await import('./keys-role.ts')).keysRole(...role),
   async (member, opened) => {
     if (member.only === 'all')

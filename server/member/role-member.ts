@@ -7,6 +7,6 @@ import type { ServerContext } from '../process/context.ts';
 export interface RoleMember
   extends MemberContext,
     Pick<FailoverMember, 'copierProgram' | 'guard'>,
-    Pick<OpenedDataPlane, 'objects' | 'gateway' | 'recorder' | 'requestCalls' | 'keys'> {
+    Pick<OpenedDataPlane, 'objects' | 'gateway' | 'recorder' | 'requestCalls' | 'keys' | 'shares'> {
   readonly context: ServerContext;
 }

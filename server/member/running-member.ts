@@ -160,7 +160,7 @@ export class RunningMember {
     this.address = new MemberAddress({
       ...common,
       leadership,
-      listen: (host) => listenAlsoAt(host, dataPlane.baseAddress, context),
+      listen: (host) => listenAlsoAt(host, dataPlane, context),
       refreshCertificates: async () => listenersTls?.refresh?.(),
       refreshClientFiles: () => this.access.follow(),
     });
@@ -351,6 +351,7 @@ export class RunningMember {
       recorder,
       requestCalls,
       keys,
+      shares: dataPlane.shares,
       guard: dataPlane.guard,
       leadership,
       shared,

@@ -1,4 +1,5 @@
 /** Makes the public listeners accept connections at the shared address too. */
+
 import { acceptAlsoAt, type ExtraListener, isFailure, watchConnections } from '#common';
 import type { ClientConnection, SharedListeners } from '#membership/members/member-interfaces';
 import {
@@ -9,6 +10,7 @@ import {
   portalOf,
   type Service,
 } from '#membership/ports';
+import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import type { ServerContext } from '../process/context.ts';
 import type { WorkerCalls } from '../workers/worker-calls.ts';
 
@@ -24,13 +26,13 @@ const publicServices: readonly Service[] = [
 
 export async function listenAlsoAt(
   host: string,
-  baseAddress: BaseAddress,
+  { baseAddress, shares }: Pick<OpenedDataPlane, 'baseAddress' | 'shares'>,
   { workers, settings, log }: ServerContext,
 ): Promise<SharedListeners> {
   const { connections, unwatch } = watchNbd(host, baseAddress);
   const extras: ExtraListener[] = [];
   const listeners: SharedListeners = {
-    connections: () => connections,
+    connections: () => [...connections, ...shares.connections()],
     disconnect: () => {
       if (extras.length === 0) return;
       for (const extra of extras) extra.disconnect();

@@ -35,6 +35,7 @@ export function followIdentity(
   readonly identity: ObjectIdentity;
   wasProjectOpen(id: string): Promise<boolean>;
   readonly findKnownHolder: IdentityFollower['findKnownHolder'];
+  readonly s3KeysOf: IdentityFollower['s3KeysOf'];
   projectIds(): Promise<readonly string[]>;
   changed(): Promise<void>;
   forget(): void;
@@ -74,6 +75,7 @@ export function followIdentity(
     identity: follower,
     wasProjectOpen: (id) => follower.wasProjectOpen(id),
     findKnownHolder: (parent) => follower.findKnownHolder(parent),
+    s3KeysOf: (projectIds) => follower.s3KeysOf(projectIds),
     projectIds: () => follower.projectIds(),
     changed: () => follower.changed(),
     forget: () => follower.forget(),

@@ -1,5 +1,5 @@
 /** Authorization on every route, and isolation between projects under a burst of work. */
-// @needs images
+// @needs root images shares
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCloud } from '../support/cloud.ts';

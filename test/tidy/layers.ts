@@ -13,6 +13,7 @@ const layerOf: Readonly<Record<string, number>> = {
   objects: 3,
   proxy: 3,
   'block-gateway': 3,
+  shares: 3,
   'compute-hooks': 3,
   'core/identity': 3,
   'cloud/image': 3,

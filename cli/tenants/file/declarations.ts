@@ -1,7 +1,10 @@
 /** Every field of the file. The check, the schema, the comparison and the export derive from it. */
+
 import { isFailure } from '#common/failure';
 import { badInput } from '#common/input/bad-input';
+import { parseNetwork } from '#common/input/networks';
 import { parseOrigin } from '#common/input/urls';
+import { isShareName } from '#common/share-plan';
 import { publicBlocks } from '#core/control/calls/storage-call-table';
 import { tenantRoles } from '#core/control/calls/tenant-call-table';
 import { checkTags } from '#proxy/s3/config/tags';
@@ -223,12 +226,14 @@ const volumeSize = scalar(
   values.formatSize,
 );
 
+const volumeSizeRules = {
+  asks: (_: unknown, __: unknown, isNew: boolean) => !isNew && 'a volume cannot shrink again',
+  refuses: (wanted: number, present = 0) =>
+    wanted < present && `a volume cannot shrink. Write ${values.formatSize(present)} or more`,
+};
+
 export const volumeFields = {
-  size: field('Its size, such as 10GiB', volumeSize, {
-    asks: (_, __, isNew) => !isNew && 'a volume cannot shrink again',
-    refuses: (wanted, present = 0) =>
-      wanted < present && `a volume cannot shrink. Write ${values.formatSize(present)} or more`,
-  }),
+  size: field('Its size, such as 10GiB', volumeSize, volumeSizeRules),
   snapshots: field('The snapshots to keep, as in {hourly: 24, daily: 7}', values.schedule, {
     initial: new Map(),
     // A schedule that has ended leaves its snapshots to the next one.
@@ -264,6 +269,34 @@ export const volumeFields = {
   ),
 };
 
+const network = scalar({ type: 'string' }, parseNetwork, String);
+
+export const shareFields = {
+  size: field(
+    'Its size, such as 500GiB',
+    scalar(
+      { type: ['string', 'integer'] },
+      (typed) => Math.ceil(sizeArgument(values.plainly(typed)) / 2 ** 30) * 2 ** 30,
+      values.formatSize,
+    ),
+    volumeSizeRules,
+  ),
+  smb: field("Whether the project's keys open it over SMB", values.flag, { initial: true }),
+  nfs: field('The networks that NFS admits', listOf(network), { initial: [] }),
+  snapshots: volumeFields.snapshots,
+  encrypt: field('Whether its volume is encrypted', values.flag, {
+    initial: false,
+    refuses: () => 'only a new share can choose this. Remove the line, or choose another name',
+  }),
+};
+
+function shareName(name: string): void {
+  if (!isShareName(name))
+    throw badInput(
+      'expected up to 63 lower-case letters, digits and hyphens, and no reserved name',
+    );
+}
+
 export const projectFields = {
   quotas: field('Its limits. Each can also be none or default', quotas),
   iamUsers: field(
@@ -272,6 +305,7 @@ export const projectFields = {
   ),
   buckets: field('Buckets, by name', mapOf(checkBucketName, recordOf(bucketFields))),
   volumes: field('Volumes, by name', mapOf(label, recordOf(volumeFields))),
+  shares: field('Shared folders, by name', mapOf(shareName, recordOf(shareFields))),
 };
 
 const fileFields = {

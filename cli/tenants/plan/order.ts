@@ -28,6 +28,7 @@ const kinds = [
   'grant',
   'key',
   'volume',
+  'share',
   'target',
 ] as const;
 

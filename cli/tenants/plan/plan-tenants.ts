@@ -8,6 +8,7 @@ import { formatCounts } from '../file/values.ts';
 import type { Cloud } from '../read-cloud.ts';
 import { Plan } from './plan.ts';
 import { planBuckets } from './plan-buckets.ts';
+import { planShares } from './plan-shares.ts';
 import { planUsers } from './plan-users.ts';
 
 export interface PlanOptions {
@@ -25,9 +26,11 @@ export function planTenants(file: TenantsFile, cloud: Cloud, options: PlanOption
   for (const [name, project] of projects) {
     planProject(plan, name, project);
     planVolumes(plan, name, project);
+    planShares(plan, name, project);
   }
-  for (const [name, { buckets, volumes, iamUsers }] of cloud.projects) {
-    const isUnused = builtIn.includes(name) && !(buckets?.size || volumes?.size || iamUsers?.size);
+  for (const [name, { buckets, volumes, shares, iamUsers }] of cloud.projects) {
+    const isUnused =
+      builtIn.includes(name) && !(buckets?.size || volumes?.size || shares?.size || iamUsers?.size);
     if (!projects.has(name) && !isUnused) plan.omitted.push(`project ${name}`);
   }
   planUsers(plan, options.user);

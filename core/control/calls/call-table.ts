@@ -54,6 +54,7 @@ import type {
 } from './call-results.ts';
 import { credentialCallTable } from './credential-call-table.ts';
 import { requestCallTable } from './request-call-table.ts';
+import { shareCallTable } from './share-call-table.ts';
 import { type CallPage, cursor, erasureCode, storageCallTable } from './storage-call-table.ts';
 import { targetCallTable } from './target-call-table.ts';
 import { tenantCallTable } from './tenant-call-table.ts';
@@ -147,6 +148,7 @@ export const callTable = {
   ...tenantCallTable,
   ...targetCallTable,
   ...credentialCallTable,
+  ...shareCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
   /** The control plane's version. */

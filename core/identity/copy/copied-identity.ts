@@ -7,7 +7,13 @@ import type { AtRestCipher } from '../at-rest-cipher.ts';
 import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '../facts/facts.ts';
 import { type Context, type Resolver, resolveContext } from '../rules/context.ts';
 import { queryOfParent } from '../rules/parents.ts';
-import { findS3Access, type S3Access } from '../rules/s3-keys.ts';
+import {
+  findS3Access,
+  type KeyPair,
+  keyPairOf,
+  keyTypes,
+  type S3Access,
+} from '../rules/s3-keys.ts';
 import { keyIdOf, publicKeyOf, verifyToken } from '../tokens/claims.ts';
 import { Revocations } from '../tokens/revocations.ts';
 import { SignedTokens } from '../tokens/signed-tokens.ts';
@@ -67,6 +73,19 @@ export class CopiedIdentity implements Facts {
   s3Access(accessKey: string): Promise<S3Access | undefined> {
     const { sealer, clock } = this;
     return findS3Access({ facts: this, sealer, clock }, this.contexts, accessKey);
+  }
+
+  /** The keys of these projects that work now. */
+  async s3KeysOf(projectIds: readonly string[]): Promise<(S3Access & KeyPair)[]> {
+    const rows = [...(this.rows.get('credential')?.values() ?? [])].flat() as Fact<'credential'>[];
+    const keys = [];
+    for (const row of rows) {
+      if (!keyTypes.includes(row.type) || !projectIds.includes(row.project_id ?? '')) continue;
+      const { accessKey = '' } = keyPairOf({ sealer: this.sealer }, row) ?? {};
+      const access = await this.s3Access(accessKey);
+      if (access !== undefined) keys.push({ ...access, accessKey });
+    }
+    return keys;
   }
 
   findHolder(parent: Parent): Promise<Context | undefined> {

@@ -91,6 +91,10 @@ export class IdentityFollower implements ObjectIdentity {
     return this.lookUp((copy) => copy.s3Access(accessKey));
   }
 
+  async s3KeysOf(projectIds: readonly string[]) {
+    return (await this.lookUp((copy) => copy.s3KeysOf(projectIds))) ?? [];
+  }
+
   findOwner({ id }: { readonly id: string }) {
     return this.lookUp((copy) => findProject(copy, id));
   }

@@ -17,6 +17,7 @@ import type { VolumeCore } from '../core.ts';
 import type { Tx } from '../database.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import { findRow } from '../rows.ts';
+import { refuseShare } from '../shares/share-rules.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { VolumeRow } from '../tables.ts';
 import {
@@ -36,6 +37,7 @@ export async function reserveExport(
   volume: VolumeRow,
   spec: ExportSpec & { readonly record: CredentialRecord },
 ): Promise<ExportRow> {
+  if (spec.snapshot === undefined) refuseShare(volume, 'exported');
   const mode = volume.readonly === 1 ? 'ro' : spec.mode;
   const rows = await findRows(transaction, 'volume_attachment', { volume_id: volume.id });
   const present = rows.find((row) => engineIdOf(row) === spec.name);

@@ -1,4 +1,5 @@
 /** The volume service's migrations in order. */
+
 import type { ModuleMigrations } from '#core/state';
 import { createVolumeTables } from './0001-volume.ts';
 import { addBackupKeys } from './0002-backup-keys.ts';
@@ -13,6 +14,7 @@ import { recheckMirrors } from './0010-recheck-mirrors.ts';
 import { createSchedules } from './0011-schedules.ts';
 import { addExportCreators } from './0012-export-creators.ts';
 import { addCredentialRecords } from './0013-credential-records.ts';
+import { addShares } from './0014-shares.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -30,5 +32,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 11, name: 'schedules', apply: createSchedules },
     { number: 12, name: 'export-creators', apply: addExportCreators },
     { number: 13, name: 'credential-records', apply: addCredentialRecords },
+    { number: 14, name: 'shares', apply: addShares },
   ],
 };

@@ -86,6 +86,8 @@ async function addMirrors(store: MirrorStore, { peers }: RegionView): Promise<vo
       .select(['volume.id', 'volume.created_at_us', 'replication'])
       .where('volume.type_id', '=', type.id)
       .where('volume.made', '=', 1)
+      // The other region would let tenants write its copy, which a failback then brings here.
+      .where('volume.share_name', 'is', null)
       .where('volume.id', 'not in', core.db.selectFrom('volume_mirror').select('id'))
       .execute();
     const wanted = volumes.filter(({ replication }) => replication !== 'disabled');

@@ -1,9 +1,11 @@
 /** The addresses of volumes, as the operator's commands print them. */
+
 import { findRows } from '#core/state';
 import { nbdAccessOf } from '../attachments.ts';
 import type { VolumeCore } from '../core.ts';
 import { isExport, ownAddress } from '../exports/export-rows.ts';
 import { needsTls, prefersTls } from '../exports/listeners.ts';
+import { isShare } from '../shares/share-rules.ts';
 
 export interface ClearExport {
   readonly volume: string;
@@ -21,6 +23,7 @@ export async function ownAddressOf(
 ): Promise<{ readonly nbd?: string; readonly nbds?: string; readonly psk?: string }> {
   const own = { volume_id: volume, export_name: ownAddress.id };
   const [row] = await findRows(core.db, 'volume_attachment', own);
+  if (isShare((await findRows(core.db, 'volume', { id: volume }))[0])) return {};
   if (row === undefined && prefersTls(core.nbd.listeners)) return {};
   await core.engine.attach({ ...ownAddress, volume });
   const { uri, isTls, pskIdentity, pskKey } = await nbdAccessOf(

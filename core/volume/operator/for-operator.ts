@@ -1,9 +1,11 @@
 /** The interface through which `pileus volume` reads and changes the volume service's records. */
+
 import type { VolumeCore } from '../core.ts';
 import { ownAddress } from '../exports/export-rows.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
 import { parseSchedule } from '../schedules/schedule.ts';
 import { findSchedule, setSchedule } from '../schedules/schedule-rows.ts';
+import { sharesForOperator } from '../shares/for-operator.ts';
 import { listClearExports, ownAddressOf } from './addresses.ts';
 import { adopt, adoptAll, adoptRestored } from './adoption.ts';
 import {
@@ -33,6 +35,7 @@ export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
   const operator = { ...parts, core };
   return {
     keys: { hold: holdKey.bind(null, core), release: releaseKey.bind(null, core) },
+    shares: sharesForOperator(core),
     adoptAll: adoptAll.bind(null, operator),
     adoptRestored: adoptRestored.bind(null, operator),
     find: findVolumes.bind(null, operator),

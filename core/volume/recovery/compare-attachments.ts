@@ -1,8 +1,10 @@
 /** Compares attachments. One that only the storage has is added, as a guest may be using it. */
+
 import type { Differences } from '#core/operations';
 import { deleteRows, findRows, insertRows } from '#core/state';
 import { engineIdOf, exportRow, ownAddress, protocolOf } from '../exports/export-rows.ts';
 import { isUuid } from '../fields.ts';
+import { isShare } from '../shares/share-rules.ts';
 import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { Comparison, StoredAttachment } from './comparison.ts';
 
@@ -38,6 +40,7 @@ export async function* compareAttachments(
     if ([...before, ...after].some((row) => engineIdOf(row) === id)) continue;
     const protocol = protocolOf(attachment);
     if (id === ownAddress.id && protocol === undefined) continue;
+    if (id === volume.id && isShare(volume)) continue;
     const repair = async () => {
       const row =
         protocol === undefined

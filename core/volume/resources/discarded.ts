@@ -2,12 +2,14 @@
  * Deleted volumes that can be restored. An operation holds each one's row, and deletes the volume
  * at the deadline if it still holds it. Restoring takes the row from that operation.
  */
+
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import type { Tx } from '../database.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import { reinstateVolumeQuota } from '../quotas.ts';
 import { findRow, setOperationColumns } from '../rows.ts';
+import { resumeShare } from '../shares/share-rules.ts';
 import type { VolumeRow } from '../tables.ts';
 import { keptUntilUs, renameIfTaken } from '../workflows/delete-volume.ts';
 
@@ -32,8 +34,10 @@ export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promis
       });
     await reinstateVolumeQuota(core, transaction, id);
     await renameIfTaken(core, transaction, row);
+    await resumeShare(transaction, row);
     return operationId;
   });
+  await core.shares.start();
   await cancelDeferredDeletion(core, keeper);
 }
 

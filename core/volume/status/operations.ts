@@ -7,7 +7,8 @@ import type { VolumeCore } from '../core.ts';
 import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
-import { type OperatedTable, setOperationColumns } from '../rows.ts';
+import { findRow, type OperatedTable, setOperationColumns } from '../rows.ts';
+import { refuseOnShare } from '../shares/share-rules.ts';
 import type { VolumeTables } from '../tables.ts';
 import { addUserMessage, type UserMessageSpec } from './messages.ts';
 import { failureMessage } from './operation-failure.ts';
@@ -68,6 +69,7 @@ export async function lockRowForOperation(
   operationId: string,
   kind: string,
 ): Promise<void> {
+  if (table === 'volume') refuseOnShare(await findRow(transaction, table, id), kind);
   const taken = await transaction
     .updateTable(table as 'volume')
     .set({

@@ -89,6 +89,7 @@ export const words: Words = {
     buckets: 'الحاويات',
     images: 'الصور',
     access: 'بيانات الاعتماد',
+    shares: 'المجلدات المشتركة',
     secrets: 'الأسرار',
     stacks: 'الحزم',
     alarms: 'التنبيهات',
@@ -236,6 +237,7 @@ export const words: Words = {
   filter: 'تصفية حسب الاسم',
   health: { healthy: 'سليم', degraded: 'متدهور', unhealthy: 'غير سليم' },
   forms: {
+    share: 'إنشاء مجلد مشترك',
     bucketKey: 'إنشاء مفتاح لحاوية واحدة',
     stack: 'إنشاء حزمة',
     secret: 'إنشاء سر',

@@ -13,6 +13,7 @@ import { objectTasks } from './object-tasks.ts';
 import { restore } from './restore.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
+import { shares } from './shares.ts';
 import { stacks } from './stacks.ts';
 import { volumes } from './volumes.ts';
 import { vpn } from './vpn.ts';
@@ -30,6 +31,7 @@ export const words: ResourceWords = {
   objectTasks,
   secrets,
   security,
+  shares,
   stacks,
   volumes,
   vpn,

@@ -95,6 +95,7 @@ export const words: Words = {
     buckets: 'Buckets',
     images: 'Abbilder',
     access: 'Zugangsdaten',
+    shares: 'Freigaben',
     secrets: 'Geheimnisse',
     stacks: 'Stacks',
     alarms: 'Alarme',
@@ -250,6 +251,7 @@ export const words: Words = {
   filter: 'Nach Namen filtern',
   health: { healthy: 'Fehlerfrei', degraded: 'Beeinträchtigt', unhealthy: 'Gestört' },
   forms: {
+    share: 'Freigabe erstellen',
     bucketKey: 'Schlüssel für einen Bucket erstellen',
     stack: 'Stack erstellen',
     secret: 'Geheimnis erstellen',

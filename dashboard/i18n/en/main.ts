@@ -88,6 +88,7 @@ export const words = {
     buckets: 'Buckets',
     images: 'Images',
     access: 'Credentials',
+    shares: 'Shares',
     secrets: 'Secrets',
     stacks: 'Stacks',
     alarms: 'Alarms',
@@ -235,6 +236,7 @@ export const words = {
   filter: 'Filter by name',
   health: { healthy: 'Healthy', degraded: 'Degraded', unhealthy: 'Unhealthy' },
   forms: {
+    share: 'Create share',
     bucketKey: 'Create a key for one bucket',
     stack: 'Create stack',
     secret: 'Create secret',

@@ -173,7 +173,10 @@ export async function recordNew(
 }
 
 /** The ID of the project that gets a new volume. */
-export const ownerOf = async (parts: VolumeCallParts, project?: string): Promise<string> =>
+export const ownerOf = async (
+  parts: Pick<VolumeCallParts, 'identity' | 'admin'>,
+  project?: string,
+): Promise<string> =>
   project
     ? (await parts.identity.operator.get('project', project)).id
     : await adminProjectOf(parts);

@@ -60,6 +60,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
       ...named('volume', 'attach', 'attachments', 'detach', 'export', 'adopt', 'clear-export-list'),
       ...named('volume', 'release'),
       'tenant-volume-list',
+      ...named('share', 'create', 'list', 'show', 'set', 'delete'),
       'server-disk-list',
     ],
   },

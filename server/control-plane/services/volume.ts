@@ -16,6 +16,7 @@ import { secretFilePath } from '#membership/folder/secret-files';
 import { listProblems, ofKind } from '#membership/status/problem-kinds';
 import { runOneTimeSteps } from '../../one-time-steps.ts';
 import { adminProjectOf } from '../calls/find-volume.ts';
+import { shareCalls } from '../calls/share-calls.ts';
 import { volumeCalls } from '../calls/volume-calls.ts';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
 import { mirrorRecords } from '../recovery/mirror-records.ts';
@@ -37,6 +38,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       endpoints,
       listeners: exportListeners(parts, context.settings),
       status: data.status,
+      shares: { ...data.shares, ...context.settings.shares },
       images: imagesOf(services),
       keys: keysOf(services),
       serversOf: async (id, transaction) =>
@@ -85,22 +87,26 @@ export const open: OpenService<'volume'> = async (parts) => {
     startWork: async () => {
       blockStorage.scheduler.start(parts.opened);
       blockStorage.keptData.start(parts.opened);
+      await blockStorage.shares.start();
     },
     status: async () => {
       const { problems, subjects, notes } = await blockStorage.scheduler.status();
       const mirrors = identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [];
+      const shares = await blockStorage.shares.status();
       return {
         ...listProblems([
+          ...shares.problems.flatMap(({ text, subject }) => ofKind('share', [text], subject)),
           ...ofKind('region', mirrors),
           ...problems.flatMap((text, at) => ofKind('snapshot-schedule', [text], subjects[at])),
         ]),
-        notes,
+        notes: [...notes, ...shares.notes],
       };
     },
     apis: { '/volume': blockStorage.service },
     calls: {
       'server-disk-list': async () =>
         services.isEnabled('host-registry') ? services.get('host-registry').disks.byServer() : [],
+      ...shareCalls({ records, identity, admin }),
       ...volumeCalls({
         gateway,
         records,

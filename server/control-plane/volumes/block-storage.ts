@@ -14,6 +14,7 @@ import {
   createBlockStorage,
   type ExportListeners,
   type MirrorLink,
+  type ShareAccess,
   type VolumeImages,
   type VolumeKeys,
 } from '#core/volume';
@@ -45,6 +46,7 @@ export interface BlockStorageParts
   readonly outgoing: OutgoingGate;
   readonly backupCatalog: BackupCatalog;
   readonly regions: MirrorLink;
+  readonly shares: ShareAccess;
   readonly serversOf: Parameters<typeof createBlockStorage>[0]['serversOf'];
   readonly status: () => Promise<CloudStatus>;
 }
@@ -73,6 +75,7 @@ export async function openBlockStorage(
     backups: backupStores(parts, context),
     backupCatalog: parts.backupCatalog,
     regions: parts.regions,
+    shares: parts.shares,
     serversOf: parts.serversOf,
     users: {
       newRecord: (token) => identity.newRecord(token),

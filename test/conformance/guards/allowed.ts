@@ -224,7 +224,7 @@ const openLists: readonly OpenLists[] = [
       '/load-balancer/v2/lbaas': 'loadbalancers listeners pools healthmonitors l7policies quotas',
       '/control/v1': 'operations events search usage credentials',
       '/volume/v3':
-        'volume-statistics ' +
+        'volume-statistics shares ' +
         'volumes volumes/detail volumes/summary snapshots snapshots/detail attachments attachments/detail backups ' +
         'backups/detail os-volume-transfer os-volume-transfer/detail volume-transfers volume-transfers/detail groups ' +
         'groups/detail group_snapshots group_snapshots/detail consistencygroups consistencygroups/detail cgsnapshots ' +

@@ -169,6 +169,9 @@ export const fixtures: readonly Fixture[] = [
       settle: (ids) => `/volume/v3/${ids.projects}/snapshots/${ids.snapshots}`,
     },
   ),
+  fixture(`${volume}/shares`, 'share', ({ name }) => ({ name, size: 1, smb: false }), {
+    settle: (ids) => `/volume/v3/${ids.projects}/shares/${ids.shares}`,
+  }),
   fixture(`${volume}/backups`, 'backup', ({ name, ids }) => ({ name, volume_id: ids.volumes }), {
     settle: (ids) => `/volume/v3/${ids.projects}/backups/${ids.backups}`,
   }),

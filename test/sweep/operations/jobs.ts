@@ -40,6 +40,9 @@ export const jobStarts: Readonly<Record<string, readonly (JobName | { exempt: st
   'core/volume/kept-data.ts': ['keptData'],
   'core/volume/mirrors/mirror-jobs.ts': [ofRegions],
   'core/volume/schedules/scheduler.ts': ['snapshotSchedules'],
+  'core/volume/shares/publisher.ts': [
+    { exempt: 'It only repeats the creation of an attachment, and tells the machines the plan.' },
+  ],
   'proxy/access/names/bind-stored.ts': [
     { exempt: 'It changes one row at a time, and only in documents of release 0.6 or earlier.' },
   ],

@@ -1,0 +1,108 @@
+/** Tells the machines the plan, again and again, since they keep it only in memory. */
+
+import { type Clock, type Logger, startJob, unlessLate, type WakeableJob } from '#common';
+import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
+import type { Db } from '../database.ts';
+import type { VolumeEngine } from '../engine.ts';
+import { ignoreMissingResource } from '../workflows/missing.ts';
+import { isDiscarded, listShareRows, type ShareRow, termsOf } from './share-rules.ts';
+
+export interface ShareAccess extends ShareServers {
+  readonly smbPort: number;
+  readonly nfsPort: number;
+}
+
+interface PublisherParts {
+  readonly db: Db;
+  readonly engine: VolumeEngine;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Each is a mount with two small processes. */
+const snapshotsShownMax = 64;
+const flushMs = 20_000;
+
+export class SharePublisher {
+  /** The answers to the last plan. */
+  reports: readonly ShareReport[] = [];
+  readonly access: ShareAccess;
+  private readonly core: PublisherParts;
+  private job: WakeableJob | undefined;
+  private last: Promise<unknown> = Promise.resolve();
+  private planned = 0;
+  private isClosed = false;
+
+  constructor(core: PublisherParts, access: ShareAccess) {
+    this.core = core;
+    this.access = access;
+  }
+
+  /** A cloud without shares gets no job. */
+  async start(): Promise<void> {
+    if ((await listShareRows(this.core.db)).length > 0) this.wake();
+  }
+
+  wake(): void {
+    if (this.isClosed) return;
+    const { clock, log } = this.core;
+    this.job?.wake();
+    this.job ??= startJob(
+      { name: 'share plan', step: () => this.publish().then(() => 'idle') },
+      { clock, log, restRatio: 0, idleMs: () => (this.planned > 0 ? 2_000 : 60_000) },
+    );
+  }
+
+  /** One at a time, so that no plan overtakes a newer one. */
+  publish(): Promise<void> {
+    const next = this.last.then(() => this.send());
+    this.last = Promise.allSettled([next]);
+    return next;
+  }
+
+  /** Before a snapshot, which is taken in any case: the share's server may be down. */
+  async flush(id: string): Promise<void> {
+    const { clock, log } = this.core;
+    const flushing = this.access.flush(id).catch((err: unknown) => {
+      log.warn({ err, volume: id }, 'the snapshot of a share may lack unsynced changes');
+    });
+    await unlessLate(clock, flushMs, flushing);
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await this.job?.stop();
+  }
+
+  private async send(): Promise<void> {
+    const { db, engine } = this.core;
+    const rows = (await listShareRows(db)).filter(
+      (row) => row.made === 1 && !isDiscarded(row) && !termsOf(row).isStopped,
+    );
+    const served = this.reports.flatMap(({ shares }) => shares).filter((one) => one.revision);
+    const plan: PlannedShare[] = [];
+    for (const row of rows) {
+      const { id } = row;
+      // No machine creates the attachment, so one with an old plan cannot take a deleted share.
+      if (!served.some((one) => one.id === id))
+        await ignoreMissingResource(() => engine.attach({ id, volume: id, note: 'share' }));
+      plan.push(await this.planOf(row));
+    }
+    this.planned = plan.length;
+    this.reports = await this.access.serve(plan);
+  }
+
+  private async planOf(row: ShareRow): Promise<PlannedShare> {
+    const { revision, slot, smb, networks } = termsOf(row);
+    const snapshots = await this.core.db
+      .selectFrom('volume_snapshot')
+      .select(['id', 'created_at_us as createdUs'])
+      .where('volume_id', '=', row.id)
+      .where('made', '=', 1)
+      .orderBy('created_at_us', 'desc')
+      .limit(snapshotsShownMax)
+      .execute();
+    const { id, share_name: name, project_id: projectId, size_gib: sizeGib } = row;
+    return { id, name, projectId, sizeGib, revision, slot, smb, networks, snapshots };
+  }
+}

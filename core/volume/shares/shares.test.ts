@@ -1,0 +1,109 @@
+/** The records of shares. No machine serves them here, so no holder protects their volumes. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { projects, startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
+
+let cloud: VolumeCloud;
+beforeAll(async () => {
+  cloud = await startVolumeCloud({ volumesPerProject: 50, gigabytesPerProject: 100 });
+});
+afterAll(() => cloud.close());
+
+async function ask(status: number, request: string, body?: object, token = 'member') {
+  const [method = '', path = ''] = request.split(' ');
+  const answer = await cloud.call(token, method, path, body, '3.70');
+  expect(answer.status, `${request}: ${answer.text}`).toBe(status);
+  // The operation that keeps a deleted volume does not end.
+  if (/^POST \/(snapshots|backups|volumes)$/.test(request)) await cloud.settled();
+  return answer;
+}
+
+const create = async (name: string, more = {}) =>
+  (await ask(202, 'POST /shares', { share: { name, size: 1, ...more } })).body.share;
+
+test("no request gives a share's volume another writer or other content", async () => {
+  const { id } = await create('guarded');
+  const ofVolume = { volume_id: id, force: true };
+  const { snapshot } = (await ask(202, 'POST /snapshots', { snapshot: ofVolume })).body;
+  const { backup } = (await ask(202, 'POST /backups', { backup: ofVolume })).body;
+  await ask(200, 'POST /types', { volume_type: { name: 'other' } }, 'admin');
+  const image = { id: '11111111-2222-3333-4444-555555555555', name: 'os', checksum: null };
+  const sizes = { virtualBytes: 512, sizeBytes: 512, minDiskGib: 0, minRamMib: 0 };
+  const formats = { containerFormat: 'bare', diskFormat: 'raw', properties: {} };
+  cloud.images.set(image.id, { ...image, ...sizes, ...formats });
+  const actions = {
+    'os-reserve': {},
+    'os-attach': { host_name: 'kvm', mountpoint: '/dev/vdb' },
+    'os-initialize_connection': { connector: { host: 'kvm' } },
+    revert: { snapshot_id: snapshot.id },
+    'pileus-revert': { snapshot_id: snapshot.id },
+    'os-reimage': { image_id: image.id },
+    'os-retype': { new_type: 'other' },
+    'os-force_delete': {},
+  };
+  const requests: [string, object?][] = [
+    [`POST /volumes/${id}/exports`, { export: {} }],
+    [`POST /volumes/${id}/exports`, { export: { protocol: 'iscsi' } }],
+    ['POST /attachments', { attachment: { volume_uuid: id, connector: { host: 'kvm' } } }],
+    [`POST /backups/${backup.id}/restore`, { restore: { volume_id: id } }],
+    ['POST /volume-transfers', { transfer: { volume_id: id } }],
+    [`DELETE /volumes/${id}?cascade=true`],
+    ...Object.entries(actions).map(([name, body]): [string, object] => [
+      `POST /volumes/${id}/action`,
+      { [name]: body },
+    ]),
+  ];
+  for (const [request, body] of requests)
+    expect((await ask(400, request, body, 'admin')).text, JSON.stringify(body)).toContain(
+      'holds the share guarded',
+    );
+  const attachment = { attachmentId: 'a', volumeId: id, projectId: projects.one, serverId: 'web' };
+  await expect(cloud.forServers.reserve(attachment)).rejects.toMatchObject({
+    code: 'invalid-volume',
+  });
+  expect([...(cloud.engine.volumes.get(id)?.attachments.keys() ?? [])]).toEqual([id]);
+
+  const { volume } = (await ask(202, 'POST /volumes', { volume: { source_volid: id } })).body;
+  await ask(404, `GET /shares/${volume.id}`);
+  await ask(201, `POST /volumes/${volume.id}/exports`, { export: {} });
+});
+
+test('a share is closed to NFS by default, and invisible to other projects', async () => {
+  const { id, nfs } = await create('private');
+  expect(nfs).toBeNull();
+  for (const request of ['GET /shares/private', `DELETE /shares/${id}`])
+    await ask(404, request, undefined, 'other');
+  await ask(404, `PUT /shares/${id}`, { share: { networks: ['0.0.0.0/0'] } }, 'other');
+  await ask(403, `PUT /shares/${id}`, { share: { networks: ['0.0.0.0/0'] } }, 'reader');
+  expect((await ask(200, 'GET /shares', undefined, 'other')).body.shares).toEqual([]);
+  await ask(409, 'POST /shares', { share: { name: 'private', size: 1 } }, 'other');
+});
+
+test('a refused change changes nothing', async () => {
+  const { id } = await create('steady', { size: 2, networks: ['10.0.0.1'] });
+  for (const [status, share] of [
+    [400, { size: 1, networks: [] }],
+    [413, { size: 500, networks: [] }],
+    [400, { size: 3, networks: ['*'] }],
+    [400, { size: 3, snapshots: 'often' }],
+  ] as const)
+    await ask(status, `PUT /shares/${id}`, { share });
+  const { share } = (await ask(200, `GET /shares/${id}`)).body;
+  expect(share).toMatchObject({ size: 2, nfs: { networks: ['10.0.0.1/32'] } });
+  await ask(413, 'POST /shares', { share: { name: 'huge', size: 500 } });
+  await ask(400, 'POST /shares', { share: { name: 'a]\n[b', size: 1 } });
+});
+
+test('a deleted share frees its name, keeps its port, and can be restored', async () => {
+  const networks = ['10.0.0.0/8'];
+  const first = await create('twice', { networks });
+  await ask(204, `DELETE /shares/${first.id}`);
+  await ask(404, `GET /shares/${first.id}`);
+  await ask(400, `POST /volumes/${first.id}/exports`, { export: {} });
+  expect((await create('twice', { networks })).nfs.port).not.toBe(first.nfs.port);
+  await ask(202, `POST /volumes/${first.id}/action`, { restore: {} });
+  expect((await ask(200, `GET /shares/${first.id}`)).body.share).toMatchObject({
+    name: `twice-${first.id.slice(0, 8)}`,
+    status: 'starting',
+    nfs: { port: first.nfs.port },
+  });
+});

@@ -1,0 +1,3 @@
+/** Serves volumes as shared folders, with Samba and NFS-Ganesha. */
+export type { Login, Place } from './parts.ts';
+export { ShareServer } from './share-server.ts';

@@ -1,0 +1,118 @@
+/**
+ * The mounted volume of a share. Its root has `files`, which clients see, and `nfs`, which lists
+ * the clients that may reclaim locks. Only child processes touch it: this process may serve its
+ * blocks, and would wait for itself.
+ */
+import * as fs from 'node:fs';
+import { type Clock, Failure, isFailure } from '#common';
+import type { ExportAddress } from '#common/mounts/export-address';
+import { ExportDevice, waiting } from '#common/mounts/export-device';
+import {
+  checkFileSystem,
+  ensureFileSystem,
+  growFileSystem,
+  mountedDevice,
+  mountFileSystem,
+} from '#common/mounts/file-system';
+import { runScript, runTool, tryTool } from '#common/system/tools';
+import { ownerId } from './smb-config.ts';
+
+/**
+ * NFS promises that a changed directory is stable when the call returns, and Ganesha does not sync
+ * it. The server follows no symbolic link. The volume's unwritten inode tables read as zeros.
+ */
+const options = 'dirsync,nosymfollow,noexec,discard,noinit_itable';
+
+/** The root is immutable, so that a forged NFS handle cannot replace a served folder. */
+const prepare = `cd "$folder"
+  fsfreeze --unfreeze . 2>/dev/null || true # A killed flush may have left it frozen.
+  if [ ! -d files ]; then
+    install -d -m 700 nfs
+    install -d -m 777 -o ${ownerId} -g ${ownerId} new
+    mv new files
+  fi
+  chattr +i .
+  sync .`;
+
+export class ShareMount {
+  private readonly device: ExportDevice;
+  private readonly folder: string;
+  private isFresh = false;
+
+  constructor({ state, folder }: Record<'state' | 'folder', string>, clock: Clock) {
+    this.device = new ExportDevice(state, clock);
+    this.folder = folder;
+  }
+
+  /** Whether the device still has its hold. An earlier process may have attached it. */
+  get isAttached(): boolean {
+    return this.device.path !== undefined && !this.device.isDead;
+  }
+
+  get whyWaiting(): string | undefined {
+    return this.device.whyWaiting;
+  }
+
+  async attach(address: ExportAddress): Promise<void> {
+    await this.device.attach({ ...address, readOnly: false });
+    this.isFresh = true;
+  }
+
+  /** Idempotent. It formats only a volume that was never written. */
+  async mount(): Promise<void> {
+    const { device, folder } = this;
+    if (mountedDevice(folder) === undefined) {
+      const { type } = await ensureFileSystem(device);
+      // The mount of an earlier process may live on, in a mount namespace that has only helpers.
+      const damage = this.isFresh ? await checkFileSystem(device, type) : undefined;
+      if (damage !== undefined) {
+        const message = `its file system is damaged (${damage}). Repair it with: e2fsck ${device.attached}`;
+        throw new Failure('corrupt', 'no-file-system', message);
+      }
+      fs.mkdirSync(folder, { recursive: true });
+      await mountFileSystem(device, folder, { type: 'ext4', readOnly: false, options });
+    }
+    await runScript(prepare, { ...waiting, env: { folder } });
+  }
+
+  /** Returns why the file system has kept its size, with which it is still usable. */
+  async grow(sizeGib: number): Promise<string | undefined> {
+    try {
+      await this.device.grow((sizeGib - 1) * 2 ** 30 + 1);
+      await growFileSystem(this.device, this.folder);
+      return undefined;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      return `its file system has not grown to ${sizeGib} GiB (${error.sentence}). Check that Pileus has CAP_SYS_RESOURCE, and set the size again`;
+    }
+  }
+
+  /** Also empties the journal, which a snapshot would have to replay into memory. */
+  async flush(): Promise<void> {
+    const script = 'fsfreeze --freeze "$folder" || true; fsfreeze --unfreeze "$folder"';
+    if (mountedDevice(this.folder) !== undefined)
+      await runScript(script, { ...waiting, env: { folder: this.folder } });
+  }
+
+  /** Fails all waiting and later I/O. */
+  disconnect(): void {
+    this.device.disconnect();
+  }
+
+  /** Stores the cached changes, unless the device has failed or is disconnected meanwhile. */
+  async release(): Promise<void> {
+    const { device, folder } = this;
+    if (mountedDevice(folder) !== undefined) {
+      if (this.isAttached) await tryTool(['sync', '--file-system', folder], waiting);
+      await runTool(['umount', '--lazy', '--no-canonicalize', folder], waiting);
+    }
+    try {
+      await device.detach({ force: !this.isAttached });
+    } catch (error) {
+      // A daemon still has a file open, or the link cannot store what followed the sync.
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      device.disconnect();
+      await device.detach({ force: true });
+    }
+  }
+}
