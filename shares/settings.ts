@@ -14,8 +14,7 @@ export const shareSettings = declareSettings({
     default: 2049,
     min: 1,
     max: 65_400,
-    about:
-      'The first of the 100 NFS ports, of which each share has one.',
+    about: 'The first of the 100 NFS ports, of which each share has one.',
   },
 });
 

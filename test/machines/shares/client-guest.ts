@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { runOk } from '../../support/cloud.ts';
 import { BOOT_MS, Guest } from '../../support/guest.ts';
 
-const modules = 'virtio_pci virtio_net nfsv4 cifs nls_utf8 cmac gcm ccm ctr hmac sha512_generic';
+const modules = 'virtio_pci virtio_net nfsv4 cifs nls_utf8 cmac gcm ccm ctr ghash hmac sha512_generic';
 
 /** Writes `vmlinuz` and `initrd` into `folder`. */
 export async function buildClientFiles(folder: string): Promise<void> {
@@ -18,7 +18,7 @@ export async function buildClientFiles(folder: string): Promise<void> {
     [ -d tree/lib ] || ln -s usr/lib tree/lib
     version=$(ls tree/lib/modules); depmod -b tree $version
     mkdir -p root/bin root/proc root/dev root/nfs root/smb root/mnt
-    cp tree/boot/vmlinuz-* vmlinuz; cp $(find tree -name busybox -type f) root/bin/
+    cp tree/boot/vmlinuz-* vmlinuz; cp $(find tree -path "*/bin/busybox" -type f) root/bin/
     modprobe -d $PWD/tree -S $version -a --show-depends ${modules} | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
       while read file; do cp $file root/; echo /$(basename $file); done > root/modules
     for program in /usr/bin/flock /usr/bin/mount; do

@@ -82,7 +82,7 @@ test('clients append under a lock through two failovers, and lose no synced line
   );
   for (const [at, guest] of guests.entries()) {
     const loop = (protocol: string, lock: string, file: string) =>
-      `(i=0; while [ ! -e /stop ]; do i=$((i+1)); line=${protocol}-${at}-$i; ${lock} sh -c "echo $line >> ${file} && sync ${file}" && echo synced $line; sleep 0.5; done &)`;
+      `(i=0; while [ ! -e /stop ]; do i=$((i+1)); line=${protocol}-${at}-$i; ${lock} sh -c "echo $line | dd of=${file} oflag=append conv=notrunc,fsync status=none" && echo synced $line; sleep 0.5; done &)`;
     await guest.shell(loop('nfs', 'flock -n /nfs/log', '/nfs/log'));
     await guest.shell(loop('smb', '', `/smb/log${at}`));
   }
