@@ -23,3 +23,8 @@ describe('Failure', () => {
     expect(messageOf('text')).toBe('text');
   });
 });
+
+test('the message of a failed clean-up names the earlier error too', () =>
+  expect(messageOf(new SuppressedError(new Error('cannot close'), new Error('disk full')))).toBe(
+    'disk full; the clean-up then failed: cannot close',
+  ));

@@ -83,6 +83,9 @@ export function isFailure(error: unknown, kind?: FailureKind): error is Failure 
 }
 
 export function messageOf(error: unknown): string {
+  // A clean-up has failed after an earlier error. The wrapper's own message names neither.
+  if (error instanceof SuppressedError)
+    return `${messageOf(error.suppressed)}; the clean-up then failed: ${messageOf(error.error)}`;
   return error instanceof Error ? withErrnoNames(error.message) : String(error);
 }
 

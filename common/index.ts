@@ -60,7 +60,6 @@ export * from './time/iso-time.ts';
 export * from './time/poll.ts';
 export * from './time/retry.ts';
 export * from './time/stored-times.ts';
-export * from './undo.ts';
 export * from './utf8.ts';
 export { Budget, threadProcessorMs, type Usage } from './work/budget.ts';
 export { shrinkWhenIdle } from './work/idle-caches.ts';

@@ -4,6 +4,7 @@ import type { Idleness } from './work/idleness.ts';
 import type { JobPauses } from './work/job-pauses.ts';
 import { LogFile } from './work/log-file.ts';
 import { reportFailure, reportSuccess, type WorkHealth } from './work/work-health.ts';
+import { messageOf } from './failure.ts';
 
 /**
  * Where the background work of a process reports besides the log. Every loop has a logger, so none
@@ -45,6 +46,7 @@ export function createLogger(options: LogOptions): Logger {
     redact,
     base: null,
     timestamp: pino.stdTimeFunctions.isoTime,
+    serializers: { err: serializeError },
     mixin: (_fields: object, _level: number, from: Logger) => bindings.get(from) ?? {},
     mixinMergeStrategy: mergeFields,
   };
@@ -62,6 +64,14 @@ export function createLogger(options: LogOptions): Logger {
   const log: Logger = Object.assign(root, { work: options.work, idleness, pauses });
   return log;
 }
+
+/** pino lists the errors of an `AggregateError`, but not the two of a failed clean-up. */
+const serializeError = (error: Error) =>
+  pino.stdSerializers.err(
+    error instanceof SuppressedError
+      ? new AggregateError([error.suppressed, error.error], messageOf(error))
+      : error,
+  );
 
 /** pino concatenates the fields of a logger's ancestors, which would repeat a key. */
 const bindings = new WeakMap<Logger, object>();

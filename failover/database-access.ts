@@ -1,6 +1,6 @@
 /** The database options of a control plane: a PostgreSQL URL, or the SQLite log. */
 
-import { Failure, type Undo } from '#common';
+import { Failure } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import type { StateOptions } from '#core/state';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -22,7 +22,7 @@ interface AccessParts {
 export async function databaseAccess(
   { folder, masterKeys, member, tables }: AccessParts,
   { settings, clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Partial<StateOptions>> {
   const url = member.databaseUrl;
   if (url === undefined)

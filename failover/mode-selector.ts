@@ -1,5 +1,5 @@
 /** Selects the failover mode from the kind of database, and follows a migration from SQLite. */
-import { Failure, Undo } from '#common';
+import { Failure } from '#common';
 import type { FailoverMember } from './election/failover-member.ts';
 import type { FailoverMode, PendingItem } from './election/failover-mode.ts';
 import { checkPrograms } from './managed/join-check.ts';
@@ -14,12 +14,18 @@ export interface ModeSelector {
   problems(): readonly string[];
 }
 
-export function openModeSelector(member: FailoverMember, opened: Undo): Promise<ModeSelector> {
+export function openModeSelector(
+  member: FailoverMember,
+  opened: AsyncDisposableStack,
+): Promise<ModeSelector> {
   const isExternal = member.context.settings.state.url !== '';
   return isExternal ? externalDatabase(member, opened) : ownDatabase(member, opened);
 }
 
-async function externalDatabase(member: FailoverMember, opened: Undo): Promise<ModeSelector> {
+async function externalDatabase(
+  member: FailoverMember,
+  opened: AsyncDisposableStack,
+): Promise<ModeSelector> {
   const { LeaseFailover } = await import('./external/lease-failover.ts');
   const mode = new LeaseFailover(member, opened);
   member.addToControlPlane(() => ({ databaseUrl: member.context.settings.state.url }));
@@ -38,13 +44,16 @@ async function externalDatabase(member: FailoverMember, opened: Undo): Promise<M
 }
 
 /** Uses SQLite until a plan exists, and then PostgreSQL regardless of the settings. */
-async function ownDatabase(member: FailoverMember, opened: Undo): Promise<ModeSelector> {
+async function ownDatabase(
+  member: FailoverMember,
+  opened: AsyncDisposableStack,
+): Promise<ModeSelector> {
   const { peers, context } = member;
   const plans = new PlanStore(member);
   const ringLog = new RingLogFailover(member, () => plans.current() === undefined, opened);
   const allowsManaged = () =>
     member.only === 'all' || context.settings.control.failover || plans.current() !== undefined;
-  const running = new Undo();
+  const running = new AsyncDisposableStack();
   let managed: ManagedFailover | undefined;
   let loading: Promise<void> | undefined;
   const load = async () => {
@@ -54,8 +63,8 @@ async function ownDatabase(member: FailoverMember, opened: Undo): Promise<ModeSe
     });
     await loading;
   };
-  opened.add(() => loading?.then(() => running.run()));
-  opened.add(
+  opened.defer(() => loading?.then(() => running.disposeAsync()));
+  opened.defer(
     member.shared.follow(
       () =>
         void load().catch((err: unknown) => context.log.error({ err }, 'cannot start failover')),

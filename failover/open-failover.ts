@@ -6,7 +6,7 @@
  *  3. `election/step-down.ts` moves a running controller that the verdict finds unsuitable.
  *  4. The status lines, the metrics and the join step are added to the member.
  */
-import { repeatPoll, type Undo } from '#common';
+import { repeatPoll } from '#common';
 import { findLeader } from '#membership/members/liveness/verdict';
 import type { failoverCallTable } from './call-table.ts';
 import type { FailoverMember } from './election/failover-member.ts';
@@ -22,7 +22,7 @@ export type { FailoverMember };
 
 export async function openFailover(
   member: FailoverMember & RecoveryRing,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const { peers, leadership, context } = member;
   const modes = await openModeSelector(member, opened);

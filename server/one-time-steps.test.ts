@@ -1,7 +1,7 @@
 /** The list matches its page, and a step runs when its part opens. */
 import * as fs from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { Failure, silentLogger, Undo, VirtualClock } from '#common';
+import { Failure, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { oneTimeSteps, runOneTimeSteps } from './one-time-steps.ts';
 
@@ -17,20 +17,20 @@ test('the steps are numbered without gaps, as docs/formats/README.md lists them'
 
 test('a failed step fails the opening of its part', async () => {
   const networks = { prepareVipPorts: () => Promise.reject(notYet) };
-  await expect(runOneTimeSteps('network', networks, newContext(), new Undo())).rejects.toThrow(
-    withCode('starting'),
-  );
+  await expect(
+    runOneTimeSteps('network', networks, newContext(), new AsyncDisposableStack()),
+  ).rejects.toThrow(withCode('starting'));
 });
 
 test('a step in the background retries until it succeeds, or its part closes', async () => {
-  const [context, opened] = [newContext(), new Undo()];
+  const [context, opened] = [newContext(), new AsyncDisposableStack()];
   const markInternalContainers = vi.fn().mockRejectedValueOnce(notYet).mockResolvedValue(undefined);
   const findFormerCopies = vi.fn().mockRejectedValue(notYet);
   await runOneTimeSteps('gateway', { markInternalContainers }, context, opened);
   await runOneTimeSteps('regions', { findFormerCopies }, context, opened);
   await context.clock.advance(60_000);
   expect(markInternalContainers).toHaveBeenCalledTimes(2);
-  await opened.run();
+  await opened.disposeAsync();
   findFormerCopies.mockClear();
   await context.clock.advance(60_000);
   expect(findFormerCopies).not.toHaveBeenCalled();
@@ -40,12 +40,12 @@ test('a step that keeps failing is logged once, with its cause', async () => {
   const { clock } = newContext();
   const log = silentLogger.child({});
   const warn = vi.spyOn(log, 'warn');
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   const verifier = { endHandoffChecks: () => Promise.reject(notYet) };
   await runOneTimeSteps('verifier', verifier, { clock, log }, opened);
   await clock.advance(60_000);
   expect(warn).not.toHaveBeenCalled();
   await clock.advance(3_600_000);
   expect(warn.mock.calls).toMatchObject([[{ err: notYet }, expect.any(String)]]);
-  await opened.run();
+  await opened.disposeAsync();
 });

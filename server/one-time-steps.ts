@@ -4,7 +4,7 @@
  * done, because a restored backup or a returning disk can bring the old state back.
  * See docs/formats/README.md.
  */
-import { type Clock, isFailure, type Logger, type Undo } from '#common';
+import { type Clock, isFailure, type Logger } from '#common';
 import { retry } from '#common/time/retry';
 import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -106,10 +106,10 @@ export async function runOneTimeSteps<Name extends keyof Parts>(
   name: Name,
   part: Parts[Name],
   { clock, log }: Context,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const closing = new AbortController();
-  opened.add(() => closing.abort());
+  opened.defer(() => closing.abort());
   const { signal } = closing;
   const backoff = { clock, firstMs: 1_000, maxMs: 30_000, attemptsMax: Number.POSITIVE_INFINITY };
   for (const step of oneTimeSteps as readonly Step<keyof Parts>[]) {

@@ -16,7 +16,6 @@ import {
   type Random,
   repeat,
   systemDisk,
-  Undo,
 } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Tables } from '#quorum';
@@ -58,7 +57,7 @@ export class Iscsi {
   /** Limits the reads that initiators cause before they have authenticated. */
   private readonly lookups = new Gate({ name: 'iSCSI logins', inFlightMax: 4, waitingMax: 256 });
   private readonly locks = new KeyedLocks();
-  private readonly polling = new Undo();
+  private readonly polling = new AsyncDisposableStack();
   private portal: Portal | undefined;
   /** Shared by the discovery sessions that wait for it. */
   private listing: Promise<string[]> | undefined;
@@ -97,7 +96,7 @@ export class Iscsi {
   async close(): Promise<void> {
     this.isClosed = true;
     this.portal?.close();
-    await this.polling.run();
+    await this.polling.disposeAsync();
   }
 
   private async create(source: TargetSource): Promise<void> {

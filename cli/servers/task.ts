@@ -3,7 +3,6 @@
 import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import { pollUntil } from '#common/time/poll';
-import { Undo } from '#common/undo';
 import { printableLine } from '../commands/printable.ts';
 import { indented, LaidOutFailure, linesOf } from '../error-lines.ts';
 import { progressLine, step } from '../progress.ts';
@@ -17,9 +16,10 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export class Task {
   readonly api: Session;
   readonly line = progressLine();
-  private readonly undo = new Undo();
+  private readonly undo = new AsyncDisposableStack();
   private readonly created: string[] = [];
   private readonly kept: string[] = [];
+  private readonly undeleted: string[] = [];
   private readonly objections: (() => Promise<string | false>)[] = [];
   private interruption = new AbortController();
   private limitMs: number;
@@ -47,12 +47,12 @@ export class Task {
 
   onFailure(resource: string, remove: () => Promise<unknown>, isUsed?: () => Promise<boolean>) {
     this.created.push(resource);
-    this.undo.add(async () => {
+    this.undo.defer(async () => {
       try {
         if (await isUsed?.()) this.kept.push(`Kept ${resource}, which a server uses.`);
         else await remove();
       } catch (cause) {
-        throw new Error(`${resource}: ${messageOf(cause)}`, { cause });
+        this.undeleted.push(`${resource}: ${messageOf(cause)}`);
       }
     });
   }
@@ -90,16 +90,15 @@ export class Task {
       const advice = 'If you do not need the server: pileus server delete SERVER --with-volume';
       return new LaidOutFailure(kind, code, [...linesOf(cause), ...kept, advice], cause);
     }
-    const outcome = await this.undo.run().then(
-      () =>
-        code === 'api-unreachable'
-          ? 'The last request may have taken effect. All before it are undone.'
-          : `Nothing ${this.kept.length > 0 ? 'else ' : ''}was created.`,
-      ({ errors }: AggregateError) => [
-        'These could not be deleted again:',
-        ...indented(errors.map(messageOf)),
-      ],
-    );
+    await this.undo.disposeAsync();
+    const undone =
+      code === 'api-unreachable'
+        ? 'The last request may have taken effect. All before it are undone.'
+        : `Nothing ${this.kept.length > 0 ? 'else ' : ''}was created.`;
+    const outcome =
+      this.undeleted.length === 0
+        ? undone
+        : ['These could not be deleted again:', ...indented(this.undeleted)];
     return new LaidOutFailure(kind, code, [linesOf(cause), this.kept, outcome].flat(), cause);
   }
 }

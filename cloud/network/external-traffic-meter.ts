@@ -3,7 +3,7 @@
  * the last poll before a restart and the first poll after it is not billed.
  */
 
-import { type Clock, isFailure, type Logger, startJob, type Undo } from '#common';
+import { type Clock, isFailure, type Logger, startJob } from '#common';
 import type { State } from '#core/state';
 import { addUsage } from '#core/usage';
 import type { ExternalTraffic } from './external-traffic.ts';
@@ -33,7 +33,7 @@ export class ExternalTrafficMeter {
     this.parts = parts;
   }
 
-  follow(opened: Undo): void {
+  follow(opened: AsyncDisposableStack): void {
     const { clock, log } = this.parts;
     const step = async () => {
       await this.write();
@@ -41,7 +41,7 @@ export class ExternalTrafficMeter {
     };
     const options = { clock, log, restRatio: 1, idleMs: writeEveryMs };
     const job = startJob({ name: 'outside-traffic', step }, options);
-    opened.add(() => job.stop());
+    opened.defer(() => job.stop());
   }
 
   async write(): Promise<void> {

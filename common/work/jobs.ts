@@ -2,7 +2,6 @@
 import type { Clock } from '../clock.ts';
 import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
-import type { Undo } from '../undo.ts';
 import { pausedBecause } from './job-pauses.ts';
 import type { RoundProgress } from './job-progress.ts';
 import { reportFailure, reportSuccess, trackJob, type Work } from './work-health.ts';
@@ -79,15 +78,19 @@ export interface PeriodicWork extends Pick<JobOptions, 'clock' | 'log' | 'isPoll
 }
 
 /** Runs until `opened` closes. Failures are logged, and appear in `status` when they last. */
-export function repeat({ name, everyMs, run, ...options }: PeriodicWork, opened: Undo): void {
+export function repeat(
+  { name, everyMs, run, ...options }: PeriodicWork,
+  opened: AsyncDisposableStack,
+): void {
+  if (opened.disposed) return;
   const { clock, log, isPoll } = options;
   const step = (signal: AbortSignal) => run(signal).then(() => 'idle' as const);
   const job = startJob({ name, step }, { clock, log, isPoll, restRatio: 0, idleMs: everyMs });
-  opened.add(() => job.stop());
+  opened.defer(() => job.stop());
 }
 
 /** `repeat` for work that may pause longer while the process is idle. */
-export function repeatPoll(work: PeriodicWork, opened: Undo): void {
+export function repeatPoll(work: PeriodicWork, opened: AsyncDisposableStack): void {
   repeat({ ...work, isPoll: true }, opened);
 }
 

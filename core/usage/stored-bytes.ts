@@ -7,7 +7,6 @@ import {
   type RoundProgress,
   startJob,
   trackJob,
-  type Undo,
 } from '#common';
 import type { State } from '#core/state';
 import { listUsage, type UsageSpan } from './reading.ts';
@@ -41,7 +40,7 @@ const pageSpans = 1_000;
 const kind = 'object-storage';
 
 /** Runs a round at each full hour. Rounds are idempotent, so several API nodes may run them. */
-export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
+export function followStoredBytes(parts: StoredBytesParts, opened: AsyncDisposableStack): void {
   let dueUs = parts.clock.nowUs() + restUs;
   const job = trackJob(parts.log, { name: 'usage' });
   const running = startJob(
@@ -61,7 +60,7 @@ export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
     },
     { clock: parts.clock, log: parts.log, restRatio: 1, idleMs: checkEveryMs, isPoll: true },
   );
-  opened.add(() => running.stop().then(job.close));
+  opened.defer(() => running.stop().then(job.close));
 }
 
 interface Round {

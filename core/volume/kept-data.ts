@@ -6,7 +6,7 @@
  *   - What scheduled snapshots store (`schedules/stored-quota.ts`).
  */
 
-import { type StepOutcome, startJob, type Undo } from '#common';
+import { type StepOutcome, startJob } from '#common';
 import { updateRows } from '#core/state';
 import type { VolumeCore } from './core.ts';
 import type { EngineReport } from './engine.ts';
@@ -32,13 +32,13 @@ export class KeptData {
     core.onKeptChange.push((projectId) => this.projects.add(projectId));
   }
 
-  start(opened: Undo): void {
+  start(opened: AsyncDisposableStack): void {
     const { clock, log, onKeptChange } = this.core;
     const work = { name: 'kept-volume-data', step: () => this.step() };
     const idleMs = () => Math.max(1, this.roundDueMs - clock.monotonicMs());
     const job = startJob(work, { clock, log, restRatio: 3, idleMs });
     onKeptChange.push(job.wake);
-    opened.add(() => job.stop());
+    opened.defer(() => job.stop());
   }
 
   /** Measures one project. */

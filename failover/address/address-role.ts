@@ -44,7 +44,7 @@ export const addressRole: MemberRole<AddressMember> = async (member, opened) => 
     return openInterfaceAddress(member.peers.self.name, address);
   };
   const virtualIp = new VirtualIp(member, open);
-  opened.add(() => virtualIp.close());
+  opened.defer(() => virtualIp.close());
   member.peers.offer<AddressCalls>(service, {
     prepare: async (address) => void open(address),
     held: async () => virtualIp.held,

@@ -1,5 +1,5 @@
 /** Failover with an external PostgreSQL (`state.url`): the controller holds a lease in it. */
-import { ifReachable, repeat, type Undo } from '#common';
+import { ifReachable, repeat } from '#common';
 import { isConnected, stateIn } from '#membership/members/liveness/verdict';
 import { eligibleSuccessors, reachableSuccessors } from '#membership/members/voters';
 import { SqlSession } from '../database/sql-session.ts';
@@ -20,7 +20,7 @@ export class LeaseFailover implements FailoverMode {
   private readonly candidate: Candidate;
   private hasLease = false;
 
-  constructor(member: FailoverMember, opened: Undo) {
+  constructor(member: FailoverMember, opened: AsyncDisposableStack) {
     const { peers, leadership } = member;
     const { clock, log, settings } = member.context;
     const session = new SqlSession(settings.state.url, 5_000);
@@ -28,8 +28,8 @@ export class LeaseFailover implements FailoverMode {
     this.lease = new ControllerLease(session, peers.self.name);
     const election = this.election();
     this.candidate = new Candidate({ election, leadership, log, clock });
-    opened.add(() => session.close());
-    opened.add(async () => {
+    opened.defer(() => session.close());
+    opened.defer(async () => {
       await this.candidate.close();
       // If the handover fails, the lease expires.
       if (this.hasLease) await ifReachable(election.handOver(undefined));

@@ -9,7 +9,6 @@ import {
   ifReachable,
   messageOf,
   repeat,
-  type Undo,
 } from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
 import { eligibleSuccessors, reachableSuccessors } from '#membership/members/voters';
@@ -63,7 +62,7 @@ export class ManagedFailover implements FailoverMode {
   private twoMembersSinceMs: number | undefined;
   private controllerSeenMs: number;
 
-  constructor(member: FailoverMember, plans: PlanStore, opened: Undo) {
+  constructor(member: FailoverMember, plans: PlanStore, opened: AsyncDisposableStack) {
     const { peers, leadership } = member;
     const { clock, log } = member.context;
     const engines = new DatabaseEngines(member);
@@ -85,9 +84,9 @@ export class ManagedFailover implements FailoverMode {
       report: async (plan, name) =>
         engines.isPreparedFor(plan) ? { hasEtcdData: engines.hasEtcdData(name) } : undefined,
     });
-    opened.add(() => this.admin.close());
-    opened.add(() => engines.stop());
-    opened.add(() => this.candidate.close());
+    opened.defer(() => this.admin.close());
+    opened.defer(() => engines.stop());
+    opened.defer(() => this.candidate.close());
     const every = (everyMs: number, name: string, run: (signal: AbortSignal) => Promise<void>) =>
       repeat({ clock, log, name, everyMs, run }, opened);
     every(1_000, 'database-engines', (signal) =>

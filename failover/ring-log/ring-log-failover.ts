@@ -2,7 +2,7 @@
  * Failover with SQLite. A successor fences the controller in the log's head, and rebuilds the file
  * from the ring. `election/takeover.ts` decides when; `pileus recover` does the same at once.
  */
-import { ifReachable, repeatPoll, type Undo } from '#common';
+import { ifReachable, repeatPoll } from '#common';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
 import { snapshotSqlite, sqlitePathIn } from '../database/sqlite-file.ts';
@@ -28,7 +28,7 @@ export class RingLogFailover implements FailoverMode {
   private fencedChecks = 0;
   private isDropped = false;
 
-  constructor(member: FailoverMember, isInUse: () => boolean, opened: Undo) {
+  constructor(member: FailoverMember, isInUse: () => boolean, opened: AsyncDisposableStack) {
     const { cluster, masterKeys, context, peers, leadership, folder } = member;
     this.member = member;
     this.rows = new LogRows({ tables: cluster.tables, secret: masterKeys, random: context.random });

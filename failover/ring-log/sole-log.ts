@@ -5,7 +5,7 @@
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { isFailure, startJob, type Undo } from '#common';
+import { isFailure, startJob } from '#common';
 import type { CommitLog, Exclusively, LoggedStatement } from '#core/state';
 import { LogRows } from './log-rows.ts';
 import { RingLog } from './ring-log.ts';
@@ -61,7 +61,7 @@ export class SoleLog implements CommitLog {
   }
 
   /** Call it once the database has its tables. */
-  async start(opened: Undo): Promise<void> {
+  async start(opened: AsyncDisposableStack): Promise<void> {
     const { clock, log } = this.parts;
     await this.resume();
     const step = async () => {
@@ -72,7 +72,7 @@ export class SoleLog implements CommitLog {
     };
     const pace = { restRatio: 1, idleMs: everyMs, isPoll: true };
     const job = startJob({ name: 'database-snapshot', step }, { clock, log, ...pace });
-    opened.add(() => job.stop());
+    opened.defer(() => job.stop());
   }
 
   bind(exclusively: Exclusively): void {

@@ -2,15 +2,7 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import {
-  type Clock,
-  Failure,
-  isFailure,
-  type Logger,
-  startJob,
-  systemFiles,
-  type Undo,
-} from '#common';
+import { type Clock, Failure, isFailure, type Logger, startJob, systemFiles } from '#common';
 import {
   type CommitLog,
   checkLoggedFile,
@@ -40,7 +32,10 @@ export interface SqliteLogParts extends LogRowsParts, OpenOptions, SqliteAccess 
 const fullPauseMs = 120_000;
 
 /** Brings the file up to date. Call it before the file is opened. */
-export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promise<CommitLog> {
+export async function openSqliteLog(
+  parts: SqliteLogParts,
+  opened: AsyncDisposableStack,
+): Promise<CommitLog> {
   const { clock, log } = parts;
   fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
   const ringLog = await RingLog.open(new LogRows(parts), sqliteCopy(parts), parts);
@@ -61,7 +56,7 @@ export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promis
     { name: 'database-snapshot', step },
     { clock, log, restRatio: 1, idleMs: 5_000, isPoll: true },
   );
-  opened.add(() => compaction.stop());
+  opened.defer(() => compaction.stop());
   return {
     nextPosition: () => ringLog.nextPosition(),
     append: (position, statements) =>

@@ -9,7 +9,6 @@ import {
   systemClock,
   systemDisk,
   systemRandom,
-  Undo,
   unlimitedMemory,
 } from '#common';
 import { type CommitLog, openState, stateSettings } from '#core/state';
@@ -24,7 +23,7 @@ export const logPartition = { table: 'control-record', partition: 'database-log'
 
 export function loggedDatabases() {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-log-'));
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   const secret = Buffer.alloc(24, 7);
   const common = {
     clock: systemClock,
@@ -42,14 +41,14 @@ export function loggedDatabases() {
     metrics: createMetrics(),
   });
   const { tables } = cluster;
-  opened.add(() => fs.rmSync(folder, { recursive: true }));
-  opened.add(() => cluster.close());
+  opened.defer(() => fs.rmSync(folder, { recursive: true }));
+  opened.defer(() => cluster.close());
 
   async function start(machine: string, term: number, { isRestored = false, isNew = false } = {}) {
     const path = join(folder, machine);
     if (isNew) fs.writeFileSync(path, '');
-    const own = new Undo();
-    opened.add(() => own.run());
+    const own = new AsyncDisposableStack();
+    opened.use(own);
     const commitLog = await openSqliteLog(
       { ...common, path, tables, secret, term, isRestored },
       own,
@@ -59,15 +58,15 @@ export function loggedDatabases() {
 
   async function startSole(machine: string) {
     const path = join(folder, machine);
-    const own = new Undo();
-    opened.add(() => own.run());
+    const own = new AsyncDisposableStack();
+    opened.use(own);
     const log = await SoleLog.open({ ...common, path, tables, secret, isRestored: false });
     const database = await open(path, log, own);
     await log.start(own);
     return { ...database, log };
   }
 
-  async function open(path: string, commitLog: CommitLog, own: Undo) {
+  async function open(path: string, commitLog: CommitLog, own: AsyncDisposableStack) {
     const state = await openState({
       ...common,
       path,
@@ -76,7 +75,7 @@ export function loggedDatabases() {
       disk: systemDisk,
       settings: defaultsOf(stateSettings),
     });
-    own.add(() => state.close());
+    own.defer(() => state.close());
     const db = state.db.$extendTables<Tables>();
     return {
       db,
@@ -84,7 +83,7 @@ export function loggedDatabases() {
       add: (id: string) => db.insertInto('fruit').values(rowOf(id)).execute(),
       ids: async () =>
         (await db.selectFrom('fruit').select('id').orderBy('id').execute()).map(({ id }) => id),
-      stop: () => own.run(),
+      stop: () => own.disposeAsync(),
     };
   }
 
@@ -104,6 +103,6 @@ export function loggedDatabases() {
     startSole,
     stored,
     rows: new LogRows({ tables, secret, random: systemRandom }),
-    close: () => opened.run(),
+    close: () => opened.disposeAsync(),
   };
 }

@@ -1,5 +1,5 @@
 /** A member's lease on its guests, and the view of all leases that it gives its control plane. */
-import { type Clock, messageOf, type Undo, unlessLate } from '#common';
+import { type Clock, messageOf, unlessLate } from '#common';
 import {
   type HostLeases,
   type Hypervisor,
@@ -24,7 +24,7 @@ const releaseMs = 5_000;
 export function openLease(
   member: MemberContext,
   host: { readonly hypervisor: Hypervisor; isStopPlanned(): boolean },
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Pick<LeaseHolder, 'isHeld'> {
   const { folder, peers } = member;
   const { clock } = member.context;
@@ -48,7 +48,7 @@ export function openLease(
     await Promise.all([monitor.observe(), Promise.allSettled(sent)]);
   };
   const holder = new LeaseHolder({ ...common, id: peers.self.id, store, guard, renewed });
-  opened.add(async () => {
+  opened.defer(async () => {
     holder.close();
     if (host.isStopPlanned())
       await release(holder, clock).catch((error: unknown) =>

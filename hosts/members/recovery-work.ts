@@ -3,14 +3,7 @@
  * cleanup after a member's removal.
  */
 import type { Networks } from '#cloud/network';
-import {
-  type Clock,
-  type Logger,
-  reportFailure,
-  reportSuccess,
-  type Timer,
-  type Undo,
-} from '#common';
+import { type Clock, type Logger, reportFailure, reportSuccess, type Timer } from '#common';
 import { type Compute, type EnrolledHosts, type HostLeases, recoverHost } from '#compute-hooks';
 import type { MemberHosts } from './member-hosts.ts';
 
@@ -27,7 +20,7 @@ export interface RecoveryParts {
 const passMs = 1_000;
 const work = { name: 'automatic evacuation', remedy: 'check the machines with pileus status' };
 
-export function startRecovery(parts: RecoveryParts, opened: Undo): void {
+export function startRecovery(parts: RecoveryParts, opened: AsyncDisposableStack): void {
   let timer: Timer | undefined;
   let isClosed = false;
   const run = async (): Promise<void> => {
@@ -41,7 +34,7 @@ export function startRecovery(parts: RecoveryParts, opened: Undo): void {
     });
   };
   let running = run();
-  opened.add(async () => {
+  opened.defer(async () => {
     isClosed = true;
     timer?.cancel();
     await running;

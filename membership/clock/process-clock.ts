@@ -1,6 +1,6 @@
 /** Runs the timekeeper of a process, records its time, and answers `pileus clock`. */
 
-import { type Clock, type Logger, messageOf, type Timer, type Undo, unlessLate } from '#common';
+import { type Clock, type Logger, messageOf, type Timer, unlessLate } from '#common';
 import type { MachineTime } from '#common/system/machine-time';
 import type { CheckedTime } from '#common/time/timeline';
 import { trustingTimeline } from '#common/time/timeline';
@@ -39,10 +39,10 @@ const saveMsMax = 2_000;
 
 export async function openProcessClock(
   parts: ProcessClockParts,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ProcessClock> {
   const time = new ProcessClock(parts);
-  opened.add(() => time.close());
+  opened.defer(() => time.close());
   await time.save();
   return time;
 }

@@ -1,6 +1,5 @@
 /** The interfaces that a member offers to its roles, including those of `failover/`. */
 
-import type { Undo } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import type { Cluster } from '#quorum';
 import type { CallTable, HandlersOf } from '#wire/operator/call-table';
@@ -178,4 +177,7 @@ export interface MemberContext {
  * members or for `Leadership`. On the first machine that happens at the first join, with its
  * control plane stopped, while it is the only member. It then resumes term 1.
  */
-export type MemberRole<Context = MemberContext> = (member: Context, opened: Undo) => Promise<void>;
+export type MemberRole<Context = MemberContext> = (
+  member: Context,
+  opened: AsyncDisposableStack,
+) => Promise<void>;

@@ -1,7 +1,7 @@
 /** A node's connection to the controller. It receives maps, and reconnects indefinitely. */
 import type { TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
-import type { Clock, Failure, JobStatus, Logger, Undo, WorkHealth } from '#common';
+import type { Clock, Failure, JobStatus, Logger, WorkHealth } from '#common';
 import { type CallHandler, connectWithinCluster, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
@@ -39,10 +39,13 @@ export interface ControllerConnectionParts {
 const retryMs = 1000;
 const connectMsMax = 5000;
 
-export function stayConnected(parts: ControllerConnectionParts, opened: Undo): void {
+export function stayConnected(
+  parts: ControllerConnectionParts,
+  opened: AsyncDisposableStack,
+): void {
   const closing = new AbortController();
   const running = link(parts, closing.signal);
-  opened.add(async () => {
+  opened.defer(async () => {
     closing.abort();
     await running;
   });

@@ -2,7 +2,7 @@
  * The replicator of a storage node. It scrubs and heals the node's devices and runs the
  * controller's tasks; it never coordinates.
  */
-import { Failure, type MemoryBudget, Undo } from '#common';
+import { Failure, type MemoryBudget } from '#common';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
 import type { CallHandler, DeviceService } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
@@ -30,7 +30,7 @@ const healEveryMs = 10_000;
 export class NodeRepair {
   readonly calls: Record<string, CallHandler> = repairCalls(() => this.service());
   private readonly parts: NodeRepairParts;
-  private readonly opened = new Undo();
+  private readonly opened = new AsyncDisposableStack();
   private running: Promise<Running> | undefined;
 
   constructor(parts: NodeRepairParts) {
@@ -48,7 +48,7 @@ export class NodeRepair {
 
   async close(): Promise<void> {
     await this.running;
-    await this.opened.run();
+    await this.opened.disposeAsync();
   }
 
   private async service(): Promise<RepairService> {
@@ -70,7 +70,7 @@ export class NodeRepair {
       // The node has already stored the map.
       saveMap: () => undefined,
     });
-    this.opened.add(() => membership.close());
+    this.opened.defer(() => membership.close());
     const replicator = createReplicator({
       log,
       memoryBudget: context.memoryBudget,
@@ -86,7 +86,7 @@ export class NodeRepair {
       isPaused: () => true,
       healEveryMs: () => healEveryMs,
     });
-    this.opened.add(() => replicator.close());
+    this.opened.defer(() => replicator.close());
     membership.followedBy([replicator]);
     return { membership, replicator };
   }

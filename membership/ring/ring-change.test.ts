@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { silentLogger, systemClock, Undo } from '#common';
+import { silentLogger, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import type { Replicator } from '#replicator';
@@ -65,7 +65,7 @@ test.each([true, false])(
         }) as ReturnType<Replicator['status']>,
       bringFences: async () => undefined,
     };
-    const opened = new Undo();
+    const opened = new AsyncDisposableStack();
     const change = new RingChange({
       store: { load: () => undefined, save: () => undefined },
       membership,
@@ -83,7 +83,7 @@ test.each([true, false])(
     await expect(membership.change((one) => one, new AbortController().signal)).rejects.toThrow(
       withCode('not-the-controller'),
     );
-    await opened.run();
+    await opened.disposeAsync();
   },
 );
 
@@ -125,7 +125,7 @@ async function removalWaitingFor(wait: 'release' | 'device' | 'map' | 'nodes') {
     });
   const change = open();
   change.begin(withoutAsking(ringOf([1, 1, 1], ring)), 0);
-  change.start(new Undo());
+  change.start(new AsyncDisposableStack());
   onTestFinished(() => {
     released.resolve();
     return change.stop();

@@ -3,7 +3,7 @@
  * takes the operator's commands, and runs the actions that `next-action.ts` decides.
  */
 
-import { Failure, KeyedLocks, type Logger, type Undo } from '#common';
+import { Failure, KeyedLocks, type Logger } from '#common';
 import type { Ring, RingDevice } from '#ring';
 import type { RingProgress } from '../call-types.ts';
 import type { ClusterNode } from '../cluster-map.ts';
@@ -73,13 +73,13 @@ export class RingChange {
   }
 
   /** Does nothing on a follower. */
-  start(opened: Undo): void {
+  start(opened: AsyncDisposableStack): void {
     if (this.parts.membership.isFollower) return;
     // Another controller may have continued the change.
     this.state = firstState(this.parts.store.load());
     this.countedBytes = this.parts.replicator.status().movedBytes;
     this.loop.start();
-    opened.add(() => this.stop());
+    opened.defer(() => this.stop());
   }
 
   stop(): Promise<void> {

@@ -8,7 +8,6 @@ import {
   systemRandom as random,
   silentLogger,
   systemClock,
-  Undo,
   VirtualClock,
 } from '#common';
 import { createCa, issueCertificate, lastingFingerprint, renewCertificate } from '#wire';
@@ -71,8 +70,8 @@ test('renewal is checked every hour, and soon after the time is confirmed', asyn
     renewals += 1;
     return tls;
   };
-  const opened = new Undo();
-  onTestFinished(() => opened.run());
+  const opened = new AsyncDisposableStack();
+  onTestFinished(() => opened.disposeAsync());
   keepRenewed(tls, { renew, log: silentLogger, clock: virtual }, opened);
   await virtual.advance(600_000);
   expect(renewals).toBe(1);

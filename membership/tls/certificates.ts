@@ -14,7 +14,6 @@ import {
   memoizeWeakly,
   type ProcessContext,
   repeatPoll,
-  type Undo,
 } from '#common';
 import {
   type CertificateAndKey,
@@ -131,13 +130,13 @@ export function keepRenewed(
     log,
     clock,
   }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock: Clock },
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): TlsIdentity {
   const turns = new Gate({ name: 'certificate renewal', inFlightMax: 1, waitingMax: 1_000 });
   const run = () => turns.within(async () => updateIdentity(tls, await renew()));
   const loaded = loadedBy(clock);
   loaded.set(tls, run);
-  opened.add(async () => void loaded.delete(tls));
+  opened.defer(async () => void loaded.delete(tls));
   let checked: { readonly atUs: number; readonly isConfirmed: boolean } | undefined;
   const runIfDue = async () => {
     const now = { atUs: clock.earliestUs(), isConfirmed: clock.isConfirmed() };

@@ -15,7 +15,6 @@ import {
   messageOf,
   type Random,
   systemFiles,
-  type Undo,
 } from '#common';
 import {
   type CertificateAndKey,
@@ -64,7 +63,7 @@ export function readNodeCertificate({
 /** Renews `tls` in place. */
 export function openNodeCertificate(
   parts: NodeCertificateParts,
-  opened: Undo,
+  opened: AsyncDisposableStack,
   tls = readNodeCertificate(parts),
 ): TlsIdentity {
   const { secrets, name, log, clock } = parts;

@@ -2,7 +2,6 @@
  * The certificates that a process signs for itself. S3 needs none, and creating them takes a tenth
  * of a first start, so a new folder gets them afterwards.
  */
-import type { Undo } from '#common';
 import { type TlsIdentity, updateIdentity } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
@@ -28,7 +27,7 @@ export interface OwnCertificates {
 export function ownCertificates(
   { folder, isDeferred }: { readonly folder: DataFolder; readonly isDeferred: boolean },
   context: MembershipContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): OwnCertificates {
   const waiting: (() => Promise<void>)[] = [];
   const issue = async () => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
-import { ServerTls, silentLogger, systemClock, systemRandom, Undo, VirtualClock } from '#common';
+import { ServerTls, silentLogger, systemClock, systemRandom, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { createCa, issueCertificate } from '#wire';
 import { ownCertificate } from './own-certificate.ts';
@@ -96,7 +96,7 @@ test('a renewed certificate is in use within a minute, and a half-written one ne
   const tls = new ServerTls({ key: old.key, cert: old.certificate });
   const server = tls.createServer({}, (_, response) => response.end('hello'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const [clock, opened] = [new VirtualClock(), new Undo()];
+  const [clock, opened] = [new VirtualClock(), new AsyncDisposableStack()];
   const load = async () => ownCertificate(...files);
   followCertificate({ tls, load, clock, log: silentLogger }, opened);
 
@@ -106,7 +106,7 @@ test('a renewed certificate is in use within a minute, and a half-written one ne
   file('in-use.key', renewed.key);
   await clock.advance(60_000);
   expect(await shownBy(server)).toBe(printOf(renewed.certificate));
-  await opened.run();
+  await opened.disposeAsync();
   expect(clock.step()).toBe(false);
   server.close();
 

@@ -15,7 +15,6 @@ import {
   reportSuccess,
   ServerTls,
   type Timer,
-  type Undo,
   unlessLate,
 } from '#common';
 import { type ApiSettings, publicNamesOf } from '#core/api/settings';
@@ -63,7 +62,7 @@ export interface CertificateReport {
 export async function openPublicTls(
   parts: PublicTlsParts,
   context: MembershipContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ListenersTls> {
   const { api } = context.settings;
   if (api.acmeDirectory !== '' && api.certificateFile === '')
@@ -92,7 +91,7 @@ export async function openPublicTls(
 async function openAcme(
   parts: PublicTlsParts,
   context: MembershipContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ListenersTls> {
   const { AcmeCertificate } = await import('./acme-certificate.ts');
   const common = { clock: context.clock, log: context.log };
@@ -102,7 +101,7 @@ async function openAcme(
     net: context.net,
     settings: context.settings.api,
   });
-  opened.add(() => acme.close());
+  opened.defer(() => acme.close());
   // It logs and reports its own failures.
   const renew = (): Promise<unknown> => Promise.allSettled([acme.find()]);
   if (acme.stored() === undefined) await unlessLate(context.clock, firstOrderMsMax, renew());
@@ -136,7 +135,10 @@ export interface CertificateWatch {
 }
 
 /** Switches to each new certificate. An invalid one leaves the last one in use. */
-export function followCertificate({ tls, load, clock, log }: CertificateWatch, opened: Undo): void {
+export function followCertificate(
+  { tls, load, clock, log }: CertificateWatch,
+  opened: AsyncDisposableStack,
+): void {
   let timer: Timer;
   let isClosed = false;
   let lastLogged = '';
@@ -167,7 +169,7 @@ export function followCertificate({ tls, load, clock, log }: CertificateWatch, o
     if (!isClosed) timer = clock.after(reloadMs, () => void step());
   };
   timer = clock.after(0, () => void step());
-  opened.add(async () => {
+  opened.defer(async () => {
     isClosed = true;
     timer.cancel();
   });

@@ -7,7 +7,6 @@ import {
   type Logger,
   type Net,
   repeat,
-  Undo,
 } from '#common';
 import type { ObjectService } from '#objects';
 import type { Exchange } from '../exchange.ts';
@@ -33,7 +32,7 @@ export class SiteOrigins {
   private readonly parts: SiteOriginParts;
   private readonly slots: SiteSlots;
   private readonly ports = new Map<number, Promise<Pick<ExtraListener, 'close'>>>();
-  private readonly opened = new Undo();
+  private readonly opened = new AsyncDisposableStack();
   private address: { readonly host: string; readonly port: number };
   private isListening = false;
 
@@ -98,7 +97,7 @@ export class SiteOrigins {
 
   async close(): Promise<void> {
     this.isListening = false;
-    await this.opened.run();
+    await this.opened.disposeAsync();
     for (const port of await Promise.allSettled(this.ports.values()))
       if (port.status === 'fulfilled') port.value.close();
   }

@@ -7,7 +7,7 @@
  *  4. starts the refills that are due, if it is the sender;
  *  5. publishes its API and dashboard URLs, if it is the sender or there are none.
  */
-import { type Address, type Logger, repeat, Undo, unlessLate } from '#common';
+import { type Address, type Logger, repeat, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { RegionHandlers } from './call-table.ts';
 import { type ControlPlanePeer, connectControlPlane } from './control-plane-relay.ts';
@@ -115,7 +115,7 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
   await run().catch((error: unknown) => log.error({ err: error }, 'cannot open the region link'));
   // A region that was rolled back should know it before it serves clients.
   await unlessLate(clock, firstHeartbeatMsMax, regions.firstHeartbeats());
-  const job = new Undo();
+  const job = new AsyncDisposableStack();
   repeat({ name: 'region link', everyMs: refreshMs, clock, log, run }, job);
   return {
     store,
@@ -125,7 +125,7 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
     commands: regionCalls({ ...joining, witness, ready, signal: closing.signal }),
     controlPlaneCalls,
     disconnect: async () => {
-      await job.run();
+      await job.disposeAsync();
       closing.abort();
       refills.close();
       listener?.close();

@@ -1,6 +1,5 @@
 /** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
-import type { Undo } from '#common';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import type { ApiServer, RevocationLog } from '#core/identity';
 import { followStoredBytes } from '#core/usage';
@@ -75,7 +74,10 @@ export interface OpenedControlPlane {
 }
 
 /** The database, identity and the first buckets: all that S3 and Swift need before they listen. */
-export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<OpenedIdentity> {
+export async function openIdentity(
+  parts: IdentityParts,
+  opened: AsyncDisposableStack,
+): Promise<OpenedIdentity> {
   const { folder, only, data, context } = parts;
   const { settings, log } = context;
   const { endpoints, objects, tls } = data;
@@ -157,7 +159,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
 
 export async function openServices(
   parts: OpenedIdentity & { readonly objectApi: ObjectApi },
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<OpenedControlPlane> {
   const { baseAddress, core, data, access, objectApi, context } = parts;
   const { identity, admin } = core;
@@ -171,7 +173,7 @@ export async function openServices(
   await services.open();
   // Before `up` returns, since the next command that users type reads these files.
   await access.write();
-  if (parts.preparesMachine) opened.add(access.follow());
+  if (parts.preparesMachine) opened.defer(access.follow());
   const documentScans = {
     ...services.joined('doubtful'),
     'S3 policies and lifecycle rules': (signal: AbortSignal) =>
@@ -273,7 +275,7 @@ export async function openServices(
           findContainers: containerFinder({ identity, objects }),
         },
       });
-      opened.add(() => api.close());
+      opened.defer(() => api.close());
       await services.listenAfterApi(api);
       return api;
     },

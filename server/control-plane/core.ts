@@ -1,6 +1,6 @@
 /** The core that all services share: the database, identity, operations and the API server. */
 
-import type { Logger, Undo } from '#common';
+import type { Logger } from '#common';
 import type { OutboxRows } from '#common/audit/outbox-row';
 import {
   type AuditRecord,
@@ -106,7 +106,7 @@ export async function openControlCore(
   folder: DataFolder,
   context: ServerContext,
   parts: ControlCoreParts,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ControlCore> {
   const { catalog, catalogOrigin, database, firstAdmin, identityChanged, replicateIdentity } =
     parts;
@@ -123,7 +123,7 @@ export async function openControlCore(
     ...database,
     ...common,
   });
-  opened.add(() => state.close());
+  opened.defer(() => state.close());
   const { path: copyPath, sealingKeyPath } = identityFiles(folder);
   const sealingKey = await ensureEncryptionKey(folder.disk, sealingKeyPath, random);
   const events = new Events(state, context.clock, random);
@@ -150,7 +150,7 @@ export async function openControlCore(
     clock: context.clock,
     log,
   });
-  opened.add(() => identity.close());
+  opened.defer(() => identity.close());
   const admin = await ensureAdminCredentials(
     folder.disk,
     folder.path('secrets', 'admin.json'),
@@ -169,7 +169,7 @@ export async function openControlCore(
     random,
     log,
   });
-  opened.add(() => audit.close());
+  opened.defer(() => audit.close());
   const observers: ((operation: Operation) => void)[] = [];
   const waker = await wakerOf(context, log, opened);
   const owner = `${context.clusterId}/${context.name}`;
@@ -190,7 +190,7 @@ export async function openControlCore(
       });
     },
   });
-  opened.add(() => operations.close());
+  opened.defer(() => operations.close());
   const isHeld = () => operations.restore.holdsDeletions();
   const keeping = startJournalPruning({
     state,
@@ -199,7 +199,7 @@ export async function openControlCore(
     log,
     isHeld,
   });
-  opened.add(() => keeping.stop());
+  opened.defer(() => keeping.stop());
   waker?.listen(() => operations.wake());
   const sealer = new AtRestCipher(sealingKey, random);
   const creations = new Creations({ state, owner, sealer, clock: context.clock, random, log });
@@ -276,13 +276,13 @@ export async function openControlCore(
 async function wakerOf(
   { settings, clusterId }: ServerContext,
   log: Logger,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Waker | undefined> {
   const url = settings.operations.redisUrl;
   if (url === '') return undefined;
   const { connectWaker } = await loadWaker();
   const waker = connectWaker({ url, cluster: clusterId, log });
-  opened.add(() => waker.close());
+  opened.defer(() => waker.close());
   return waker;
 }
 

@@ -1,6 +1,5 @@
 /** The control plane's side of the region link, which it reaches through the data plane. */
 
-import type { Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { Identity, IdentityReplication } from '#core/identity';
@@ -40,11 +39,11 @@ export function serviceLink<Calls extends object>(
 
 export async function openRegionCalls(
   { identity, data, isRestored, mirrors }: RegionCallsParts,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Handlers<'to-control-plane'>> {
   const replication = onceSuccessful(async (): Promise<IdentityReplication> => {
     const started = await identity.replicate(serviceLink(data, 'identity'), isRestored);
-    opened.add(() => started.close());
+    opened.defer(() => started.close());
     return started;
   });
   if (identity.isJoined()) await replication();

@@ -7,7 +7,6 @@ import {
   randomHex,
   randomSecret,
   repeatPoll,
-  type Undo,
 } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
 import { writePrivate } from '#membership/folder/data-folder';
@@ -41,7 +40,7 @@ export interface Certificates {
 export function openCertificates(
   parts: CertificateParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Certificates {
   const { folder, membership, members, listenersTls } = parts;
   const { clock, log } = context;

@@ -1,5 +1,4 @@
 /** The port at which storage nodes, compute hosts and members connect. */
-import type { Undo } from '#common';
 import { HostsListener } from '#membership/members/cluster-listener';
 import { inviteCalls } from '#membership/nodes/invite-calls';
 import { admit, nodeCalls } from '#membership/nodes/node-calls';
@@ -28,11 +27,11 @@ export interface ClusterPort {
 export async function openClusterPort(
   parts: ClusterPortParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ClusterPort> {
   const { clusterId, random, log, net } = context;
   const { folder, membership, links, members } = parts;
-  opened.add(() => links.close());
+  opened.defer(() => links.close());
   membership.publishTo([links]);
   parts.replicator.shareWith(() => repairingNodes(membership, links));
   const address = addressOf(parts.baseAddress, 'hosts');

@@ -3,7 +3,7 @@
  * data plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
 
-import { Failure, type Metrics, repeatPoll, type Undo } from '#common';
+import { Failure, type Metrics, repeatPoll } from '#common';
 import type { HistoryRecorder } from '#core/dashboard/history/history-recorder';
 import { ensureTable } from '#membership/disks/code-table';
 import { relieveSsds } from '#membership/disks/relieve-ssds';
@@ -64,7 +64,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
 export async function openDataPlane(
   parts: DataPlaneParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<OpenedDataPlane> {
   const { settings } = context;
   const storage = { ...parts, ...(await openStorage(parts, context, opened)) };
@@ -136,7 +136,7 @@ export async function openDataPlane(
 async function openListenersTls(
   { folder, baseAddress, tls: prepared, members }: DataPlaneParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ListenersTls | undefined> {
   if (!context.settings.api.tls) return undefined;
   const sharedAddress = () => members?.hooks()?.sharedAddress();
@@ -146,7 +146,7 @@ async function openListenersTls(
 function storageCalls(
   parts: DataPlaneParts & Storage & Objects,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): ControlCalls {
   const { settings, clock, log } = context;
   const { objects, replicator, openDevice } = parts;

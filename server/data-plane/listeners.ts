@@ -1,4 +1,4 @@
-import { randomHex, type Undo } from '#common';
+import { randomHex } from '#common';
 import { trustedProxiesOf } from '#core/api/settings';
 import { ensureSecret } from '#membership/folder/data-folder';
 import { followSecret, metricsTokenFile } from '#membership/folder/replaceable-secret';
@@ -14,7 +14,10 @@ import type { OpenedDataPlane } from './data-plane.ts';
 import { meterStatus } from './overview/status-metrics.ts';
 
 /** S3 and Swift, at their own ports. */
-export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
+export function listenForObjects(
+  plane: OpenedDataPlane,
+  opened: AsyncDisposableStack,
+): Promise<ObjectApi> {
   const { folder, baseAddress, masterKeys, objects, authenticator, traffic, isPaused } = plane;
   const { iamChanges, control, migration } = plane;
   const hooks = { isPaused, stored: control.stored, prepare: migration.prepare };
@@ -37,7 +40,7 @@ export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<
 export async function listenForVolumes(
   { gateway, baseAddress, clusterPort, shares }: OpenedDataPlane,
   { log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const nbd = await gateway.listen(baseAddress);
   opened.add(() => nbd.close());
@@ -63,7 +66,7 @@ export async function listenForMonitors(
     listenersTls,
   }: OpenedDataPlane,
   { settings, clock, random, metrics, net, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const status = () => members?.hooks()?.status() ?? data.status();
   const refreshStatus = meterStatus(status, { metrics, clock, log });
@@ -85,14 +88,14 @@ export async function listenForMonitors(
     proxies: trustedProxiesOf(settings.api),
     tls: listenersTls?.tls,
   });
-  opened.add(() => listener.close());
+  opened.defer(() => listener.close());
 }
 
 /** The control socket. On a member, `control` routes every call, the data plane's too. */
 export async function listenForOperators(
   { folder, control, members, data, objects }: OpenedDataPlane,
   { log, clock, random, net, machine }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const call: OperatorCall = (name, args, report) =>
     members?.hooks() === undefined && Object.hasOwn(data.calls, name)
@@ -101,5 +104,5 @@ export async function listenForOperators(
   const audit = openAuditOutbox(objects.records, { clock, random, log }, opened);
   const recorded = audited(call, { audit, clock, random, machine: machine.hostname });
   const socket = await serveControl(folder.path('run', 'control.sock'), recorded, { log, net });
-  opened.add(() => socket.close());
+  opened.defer(() => socket.close());
 }

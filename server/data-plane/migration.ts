@@ -1,6 +1,6 @@
 /** Wires the migration from MinIO: its calls, its job, and the start by `PILEUS_MIGRATE_FROM`. */
 
-import { Failure, isFailure, messageOf, retry, startJob, type Undo } from '#common';
+import { Failure, isFailure, messageOf, retry, startJob } from '#common';
 import { passGate } from '#common/outgoing-gate';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { AdminCredentials } from '#core/identity';
@@ -33,7 +33,7 @@ const sourceRetries = { attemptsMax: 30, firstMs: 500, maxMs: 2_000 };
 export function openMigration(
   parts: Parts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): MigrationControl {
   const { folder, membership } = parts;
   const outgoing = outgoingGateOf(folder);
@@ -101,7 +101,7 @@ export function openMigration(
         { ...context, restRatio: 0, idleMs: pollMs, isPoll: true, isPaused },
       );
       wake = job.wake;
-      opened.add(() => job.stop());
+      opened.defer(() => job.stop());
     },
     calls: {
       'migration-start': async ({ bytesPerSecond, follows, ...asked }) => {

@@ -1,6 +1,5 @@
 /** The object service, with the copy of identity that S3 and Swift authenticate against. */
 
-import type { Undo } from '#common';
 import type { ObjectIdentity } from '#core/identity/follower';
 import {
   type Census,
@@ -43,13 +42,13 @@ export interface Objects {
 export function openObjects(
   parts: DataPlaneParts & Storage,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Objects {
   const { folder, workers, members } = parts;
   const objects = createObjects({ ...parts, workers: context.workers }, context);
-  opened.add(() => workers.closeObjects(objects));
+  opened.defer(() => workers.closeObjects(objects));
   const imports = startImports(objects);
-  opened.add(() => imports.close());
+  opened.defer(() => imports.close());
   startContainerWork(objects, context, opened);
   const lease = () => members?.hooks()?.lease;
   const follower = followIdentity({ folder, lease }, parts.control, context, opened);
@@ -70,11 +69,11 @@ export function openObjects(
     clock,
     log,
   });
-  opened.add(() => binding.stop());
+  opened.defer(() => binding.stop());
   const recoding = objects.conversions.work.start({ restRatio: 3, isPaused: parts.isPaused });
-  opened.add(() => recoding.stop());
+  opened.defer(() => recoding.stop());
   const census = objects.createCensus(accountNames);
-  opened.add(() => census.close());
+  opened.defer(() => census.close());
   meterUsage(census, context.metrics);
   return {
     objects,
@@ -101,12 +100,12 @@ function expireUploads(
     ...parts
   }: Pick<StaleUploadsParts, 'objects' | 'accountNames'> & Pick<Storage, 'isPaused'>,
   { settings: { s3 }, clock, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   if (s3.staleUploadMs === 0) return;
   const ageMs = (s3.staleUploadMs * s3.lifecycleDayS) / 86_400;
   const everyMs = Math.ceil(Math.min(s3.lifecycleRestS * 1000, Math.max(1000, ageMs / 2)));
   const work = staleUploadsWork({ ...parts, clock, log, ageMs, everyMs });
   const job = work.start({ restRatio: 20, isPaused });
-  opened.add(() => job.stop());
+  opened.defer(() => job.stop());
 }

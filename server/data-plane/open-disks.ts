@@ -1,6 +1,5 @@
 /** Wires the calls of `pileus disk` and the metrics of disks and background jobs. */
 
-import type { Undo } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import { diskCalls } from '#membership/disks/disk-calls';
 import { registerDiskMetrics, registerJobMetrics } from '#membership/disks/disk-metrics';
@@ -26,11 +25,15 @@ export interface Disks {
   jobs(): Promise<NodeJob[]>;
 }
 
-export function openDisks(parts: DisksParts, context: ServerContext, opened: Undo): Disks {
+export function openDisks(
+  parts: DisksParts,
+  context: ServerContext,
+  opened: AsyncDisposableStack,
+): Disks {
   const { membership, links, members, control } = parts;
   const { metrics, settings, log } = context;
   const closing = new AbortController();
-  opened.add(() => closing.abort());
+  opened.defer(() => closing.abort());
   const jobs = async () => [
     ...(await processJobs(context, membership.member ?? 'controller')),
     ...links.work.jobs(),

@@ -1,5 +1,4 @@
 /** Opens this machine's guard against rollbacks, before its devices. */
-import type { Undo } from '#common';
 import { loadMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { meterGuard } from '#membership/witness/guard-metrics';
@@ -11,7 +10,7 @@ import { isReplicated } from '../workers/create-stores.ts';
 export async function openGuard(
   { folder, expectsWitnesses }: { readonly folder: DataFolder; readonly expectsWitnesses: boolean },
   { clock, random, log, settings, metrics }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<RollbackGuard> {
   const guard = new RollbackGuard({
     clock,
@@ -27,7 +26,7 @@ export async function openGuard(
       return Math.floor((map.ring.replicaCount - 1) / 2);
     },
   });
-  opened.add(() => guard.close());
+  opened.defer(() => guard.close());
   meterGuard(guard, metrics);
   return guard;
 }

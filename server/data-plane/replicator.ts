@@ -1,6 +1,5 @@
 /** Opens the replicator for the devices. Its cursors are stored in the data folder. */
 import { volumeReferrers } from '#block-gateway';
-import type { Undo } from '#common';
 import { clientCalls } from '#common/work/client-calls';
 import { failedReads } from '#common/work/failed-reads';
 import { computeReferrers } from '#core/schemas/compute/referrers';
@@ -27,7 +26,7 @@ export interface OpenReplicatorParts {
 export async function openReplicator(
   { folder, membership, cluster, isPaused }: OpenReplicatorParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Replicator> {
   const { settings, log, metrics } = context;
   await runOneTimeSteps('replicator', { folder }, context, opened);
@@ -61,6 +60,6 @@ export async function openReplicator(
     stillNeeded: sharedBlobCheck(cluster.tables, context.clock),
     orphanRows: new OrphanUploads(cluster.tables),
   });
-  opened.add(() => replicator.close());
+  opened.defer(() => replicator.close());
   return replicator;
 }

@@ -1,6 +1,5 @@
 /** The cluster client over the devices, the replicator, and the ring changes. */
 
-import type { Undo } from '#common';
 import { SlowCalls } from '#common/work/slow-calls';
 import { DeviceIds } from '#membership/device-ids';
 import { ringChangeStore } from '#membership/folder/change-file';
@@ -38,7 +37,7 @@ export interface Storage {
 export async function openStorage(
   parts: DataPlaneParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Storage> {
   const { folder, membership, members } = parts;
   const { settings, log } = context;

@@ -1,14 +1,6 @@
 /** Opens the verification of stored data, and answers the call behind `pileus verify`. */
 import { VolumeContents } from '#block-gateway';
-import {
-  createMetrics,
-  Failure,
-  ifReachable,
-  isFailure,
-  startJob,
-  type Undo,
-  unlessLate,
-} from '#common';
+import { createMetrics, Failure, ifReachable, isFailure, startJob, unlessLate } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
 import type { ImageSummary } from '#core/control/calls/call-results';
 import type { Handlers } from '#core/control/calls/call-table';
@@ -43,7 +35,7 @@ const nameMsMax = 3_000;
 export async function openVerifier(
   parts: Parts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Verifier> {
   const { folder, membership, replicator, isPaused } = parts;
   const { clock, log, metrics, settings } = context;
@@ -85,7 +77,7 @@ export async function openVerifier(
   const { restRatio } = settings.replicator;
   const pace = { restRatio, idleMs: 1000, isPoll: true };
   const job = startJob(verifier, { clock, log, ...pace, isPaused: standsBy });
-  opened.add(() => job.stop());
+  opened.defer(() => job.stop());
   return verifier;
 }
 

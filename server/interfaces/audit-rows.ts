@@ -1,5 +1,4 @@
 /** The audit outbox, in the records of the object service. */
-import type { Undo } from '#common';
 import { AuditOutbox, type OutboxOptions } from '#common/audit/audit-outbox';
 import type { OutboxRows } from '#common/audit/outbox-row';
 import type { Records } from '#objects';
@@ -18,9 +17,9 @@ export function auditOutboxRows(records: Records): OutboxRows {
 export function openAuditOutbox(
   records: Records,
   { clock, random, log }: Omit<OutboxOptions, 'rows'>,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): AuditOutbox {
   const audit = new AuditOutbox({ rows: auditOutboxRows(records), clock, random, log });
-  opened.add(() => audit.close());
+  opened.defer(() => audit.close());
   return audit;
 }

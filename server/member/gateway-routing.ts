@@ -21,10 +21,10 @@ export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => 
     gatewayPeers(peers, context.clusterId),
     context.metrics,
   );
-  opened.add(async () => router.close());
+  opened.defer(async () => router.close());
   const noteOthers = () => router.writers.noteOthers(peers.list().length - 1);
   const unfollow = peers.follow(noteOthers);
-  opened.add(async () => unfollow());
+  opened.defer(async () => unfollow());
   noteOthers();
   gateway.noteRouting((name) => findMember(peers, context.clusterId, name));
   peers.offer<HolderCalls>(service, volumes.routerParts.local);

@@ -27,9 +27,9 @@ import type { RoleMember } from './role-member.ts';
 export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => {
   const { folder, context, gateway } = member;
   const hypervisor = await openHypervisor(guestsFolder(folder, 0), context);
-  opened.add(() => hypervisor.close());
+  opened.defer(() => hypervisor.close());
   let network: NetworkHost | undefined;
-  opened.add(async () => await network?.close());
+  opened.defer(async () => await network?.close());
   // A member that fails at each start must not pass for one that was stopped.
   const lease = openLease(member, { hypervisor, isStopPlanned: () => session.hasJoined }, opened);
   const shutdowns = new GuestShutdowns(hypervisor, context.clock);
@@ -52,7 +52,7 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
       return { answer, calls: { ...calls, ...network.calls } };
     },
   });
-  opened.add(() => session.close());
+  opened.defer(() => session.close());
   member.addJoinStep(async () => {
     if (isInstalling) return 'installing QEMU';
     return session.hasJoined ? undefined : 'registering as a compute host';

@@ -7,7 +7,7 @@
  *     controller.
  */
 
-import { assert, Failure, messageOf, repeatPoll, Undo } from '#common';
+import { assert, Failure, messageOf, repeatPoll } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import { AddressExchange } from '#membership/members/addresses/address-exchange';
 import { LinkBeacon } from '#membership/members/addresses/link-beacon';
@@ -76,7 +76,10 @@ interface Connections {
 }
 
 /** `below` must close after the data plane, whose volumes write checkpoints as it closes. */
-export async function openMember(parts: MemberParts, below: Undo): Promise<RunningMember> {
+export async function openMember(
+  parts: MemberParts,
+  below: AsyncDisposableStack,
+): Promise<RunningMember> {
   const { context, dataPlane } = parts;
   const { folder, membership } = dataPlane;
   const { clock, log, settings } = context;
@@ -94,7 +97,7 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
     transport,
     identityChanged,
   });
-  below.add(() => core.mesh.close());
+  below.defer(() => core.mesh.close());
   if (context.time) context.time.cluster = new MemberClocks(core, context.time.keeper);
   const witnesses = new MemberWitnesses(core, dataPlane.guard, context.random);
   shareRepair(core, dataPlane.replicator);
@@ -122,7 +125,7 @@ export class RunningMember {
   private readonly address: MemberAddress;
   private readonly exchange: AddressExchange;
   private readonly data: () => DataPlane;
-  private readonly roles = new Undo();
+  private readonly roles = new AsyncDisposableStack();
   private readonly added = {
     joinSteps: [] as (() => Promise<string | undefined>)[],
     caSteps: [] as ((rotation: number) => Promise<boolean>)[],
@@ -284,7 +287,7 @@ export class RunningMember {
   async close(): Promise<void> {
     this.core.closing.abort();
     await this.role.leadership.close();
-    await this.roles.run();
+    await this.roles.disposeAsync();
   }
 
   private addCalls(): void {
@@ -317,7 +320,10 @@ export class RunningMember {
   private async openRoles(): Promise<void> {
     const member = this.roleContext();
     for (const role of memberRoles)
-      await role(member, this.roles).catch((error: unknown) => this.roleFailed(error));
+      await role(member, this.roles).catch((error: unknown) => {
+        // A member that has closed meanwhile accepts no further roles.
+        if (!this.roles.disposed) this.roleFailed(error);
+      });
     this.hasRoles = true;
   }
 

@@ -1,6 +1,6 @@
 /** The ports at which the data plane listens on behalf of the control plane. */
 import { createServer } from 'node:http';
-import { acceptForwarded, type HttpRoute, Undo } from '#common';
+import { acceptForwarded, type HttpRoute } from '#common';
 import { trustedProxiesOf } from '#core/api/settings';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
@@ -27,20 +27,20 @@ interface ApiPortParts extends PortParts {
 export async function listenAtApiPort(
   { baseAddress, listenersTls, route, folder, objectApi, controlPlane }: ApiPortParts,
   { settings, workers, net, clock }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const address = addressOf(baseAddress, 'identity');
   const common = { route, net, clock, data: objectApi, closeMs: settings.proxy.closeMs };
   const proxies = trustedProxiesOf(settings.api);
   const listener = await listenForApi({ ...common, address, proxies, tls: listenersTls?.tls });
-  const others = new Undo();
-  opened.add(async () => void (await Promise.all([listener.close(), others.run()])));
+  const others = new AsyncDisposableStack();
+  opened.defer(async () => void (await Promise.all([listener.close(), others.disposeAsync()])));
   if (workers !== undefined) {
     const path = socketsOf(folder).main;
     const direct = { address: { path }, tls: undefined, proxies: undefined };
     const forWorkers = await listenForApi({ ...common, ...direct });
-    others.add(() => forWorkers.close());
-    others.add(
+    others.defer(() => forWorkers.close());
+    others.defer(
       await workers.addRole<ObjectWorkerCalls>({
         join: (worker) => worker.listenAtApiPort(address, path),
         leave: (worker) => worker.closeApiPort(),
@@ -54,14 +54,14 @@ export async function listenAtApiPort(
   });
   acceptForwarded(server);
   await net.listenPrivately(server, socketsOf(folder).objects);
-  opened.add(() => closeServer(server, 0, clock));
+  opened.defer(() => closeServer(server, 0, clock));
 }
 
 /** Only on a member. On a single machine the control plane listens at this port itself. */
 export async function listenAtDashboardPort(
   { baseAddress, listenersTls, route }: PortParts,
   { settings, net, clock }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   if (!settings.api.dashboard) return;
   const listener = await listenForApi({
@@ -73,5 +73,5 @@ export async function listenAtDashboardPort(
     clock,
     closeMs: 0,
   });
-  opened.add(() => listener.close());
+  opened.defer(() => listener.close());
 }

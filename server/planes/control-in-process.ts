@@ -1,6 +1,6 @@
 /** One instance of the control plane, in the data plane's process. */
 
-import { createMetrics, pollUntil, Undo } from '#common';
+import { createMetrics, pollUntil } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { ApiServer } from '#core/identity';
 import { prepareSqliteThread } from '#core/state/sqlite/client';
@@ -24,7 +24,7 @@ export class ControlInProcess implements ControlPlaneInstance {
   private readonly folder: DataFolder;
   private readonly context: ServerContext;
   private readonly end = Promise.withResolvers<string>();
-  private readonly opened = new Undo();
+  private readonly opened = new AsyncDisposableStack();
   /** The current start step, which a stop waits for. */
   private step: Promise<unknown> = Promise.resolve();
   private stopping: Promise<void> | undefined;
@@ -78,7 +78,7 @@ export class ControlInProcess implements ControlPlaneInstance {
     const { folder, opened } = this;
     const { takeHost, stored, ...control } = plane.control;
     const hosts = await receiveHosts({ net: context.net, path: socketsOf(folder).hosts }, takeHost);
-    opened.add(() => hosts.close());
+    opened.defer(() => hosts.close());
     return {
       control: { ...control, metrics: () => context.metrics.metrics() },
       stored: async (accounts) => accounts.forEach(stored),
@@ -115,7 +115,7 @@ export class ControlInProcess implements ControlPlaneInstance {
       () => this.requests === 0,
     );
     this.waitsFor = 'its services';
-    await this.opened.run().catch((error: unknown) => {
+    await this.opened.disposeAsync().catch((error: unknown) => {
       log.error({ err: error }, 'the control plane did not close cleanly');
     });
     this.end.resolve('was stopped');

@@ -13,7 +13,6 @@ import {
   systemClock,
   systemNet,
   systemRandom,
-  Undo,
   WorkHealth,
 } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
@@ -42,7 +41,7 @@ import { remoteRows } from './remote-rows.ts';
 const [root = '', parent] = process.argv.slice(2);
 const folder = dataFolder(root);
 const sockets = socketsOf(folder);
-const opened = new Undo();
+const opened = new AsyncDisposableStack();
 /** The current start step, which a stop waits for. */
 let step: Promise<unknown> = Promise.resolve();
 /** Opened with the handover, before the first call to the data plane. */
@@ -59,7 +58,7 @@ function stop(): void {
   if (isStopping) return;
   isStopping = true;
   void inTurn(async () => {
-    await opened.run();
+    await opened.disposeAsync();
     // Libraries may leave handles open. All of our own data is closed and synced.
     process.exit(0);
   });
@@ -77,11 +76,11 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
   const plane = await openServices({ ...base, objectApi: remoteObjectApi() }, opened);
   const { takeHost, stored, ...control } = plane.control;
   const hosts = await receiveHosts({ net: systemNet, path: sockets.hosts }, takeHost);
-  opened.add(() => hosts.close());
+  opened.defer(() => hosts.close());
   const run = () => restoreSockets(folder.path('run'));
   repeat({ ...context, name: 'check of the sockets', everyMs: 5_000, run }, opened);
   const idleMemory = watchIdleMemory(systemClock);
-  opened.add(() => idleMemory.close());
+  opened.defer(() => idleMemory.close());
   const failingWork = () => context.work.failing().map((work) => ({ ...work, node: context.name }));
   return {
     control: {

@@ -1,5 +1,5 @@
 /** This machine's control plane, in a child process or in this one, and the ways to reach it. */
-import { Forwarder, type HttpRoute, type HttpTarget, type Undo } from '#common';
+import { Forwarder, type HttpRoute, type HttpTarget } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { controlWaitMs } from '../interfaces/api-listener.ts';
@@ -29,14 +29,14 @@ export interface LocalControlPlane {
 export function localControlPlane(
   { folder, isSeparate, retriesFirstStart }: LocalControlPlaneOptions,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): LocalControlPlane {
   const { log, clock, net, settings } = context;
   const common = { folder, log, clock, stallMsMax: settings.cloud.controlPlaneStallMs };
   const spawn = () =>
     isSeparate ? new ControlChild(common) : new ControlInProcess(folder, context);
   const process = new ControlPlaneSupervisor({ ...common, retriesFirstStart, spawn });
-  opened.add(() => process.close());
+  opened.defer(() => process.close());
   const route = (target: () => HttpTarget): HttpRoute => ({
     find: () => process.find('listening') && target(),
     get: (hasLeft) => process.get('listening', controlWaitMs, hasLeft).then(target),

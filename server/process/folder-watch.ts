@@ -3,7 +3,6 @@
 import { renderBytes } from '#common/amounts';
 import { Failure } from '#common/failure';
 import { restoreSockets } from '#common/net';
-import type { Undo } from '#common/undo';
 import { repeatPoll } from '#common/work/jobs';
 import type { ProcessContext } from '#common/work/process-context';
 import { reportFailure, reportSuccess } from '#common/work/work-health';
@@ -22,7 +21,7 @@ const everyMs = 5_000;
 export function watchDataFolder(
   { folder, supervisor }: { readonly folder: DataFolder; readonly supervisor?: Supervisor },
   context: WatchContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   const inodeOf = () => folder.files.statSync(folder.root, { throwIfNoEntry: false })?.ino;
   const inode = inodeOf();

@@ -12,7 +12,6 @@ import type {
   Metrics,
   Net,
   Random,
-  Undo,
 } from '#common';
 import type { RunningMd5 } from '#common/crypto/md5';
 import type { Mapping } from '#common/memory/aligned-region';
@@ -65,7 +64,7 @@ export interface Machine
   createLogger(options: LogOptions): Logger;
   createMetrics(log: Logger): Metrics;
   /** Starts what only a real process needs, such as the watch on its descriptors. */
-  prepare(settings: Settings, log: Logger, opened: Undo): void;
+  prepare(settings: Settings, log: Logger, opened: AsyncDisposableStack): void;
   /** Undefined if there is no memory that outlives a process. */
   openMemory(options: KeptMemoryOptions): Promise<KeptMemory | undefined>;
   /** The same memory in another thread. Without it, volumes stay in the main thread. */

@@ -21,7 +21,6 @@ import {
   systemClock,
   systemNet,
   systemRandom,
-  Undo,
   WorkHealth,
 } from '#common';
 import { applyInstallSetting } from '#common/system/environment';
@@ -67,7 +66,7 @@ export async function runComputeHost(
   applyInstallSetting(config.settings.cloud);
   await claimWhenFree(folder);
   const stopped = firstSignal();
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   const host = new ComputeRole(config);
   try {
     await host.open(opened);
@@ -75,7 +74,7 @@ export async function runComputeHost(
     notifySystemdReady();
     await stopped;
   } finally {
-    await opened.run();
+    await opened.disposeAsync();
     releaseDataFolder(folder);
   }
   process.exit(0);
@@ -101,7 +100,7 @@ class ComputeRole {
     this.members = new KnownMembers(config.controller, join(config.data, 'members.json'));
   }
 
-  async open(opened: Undo): Promise<void> {
+  async open(opened: AsyncDisposableStack): Promise<void> {
     const { config, log, work } = this;
     const timed = { folder: dataFolder(config.data), settings: config.settings.cloud, log };
     const time = await openProcessClock(
@@ -118,16 +117,16 @@ class ComputeRole {
       settings: config.settings,
       log,
     });
-    opened.add(() => hypervisor.close());
+    opened.defer(() => hypervisor.close());
     const shutdowns = new GuestShutdowns(hypervisor, systemClock);
     const nbdSocketPath = join(ensureGuestSocketFolder(this.run), 'nbd.sock');
     const central = join(this.run, 'ovn.sock');
     await this.relay(nbdSocketPath, () => this.toGateway(), opened);
     allowGuestAccess(nbdSocketPath);
-    opened.add(() => quiesceContainers([join(config.data, 'guests')], log));
+    opened.defer(() => quiesceContainers([join(config.data, 'guests')], log));
     await this.relay(central, () => this.to(alpn.ovn), opened);
     const network = this.openNetwork(central);
-    opened.add(() => network.close());
+    opened.defer(() => network.close());
     const control = await serveControl(
       join(this.run, 'control.sock'),
       async (name, { graceMs }) => {
@@ -140,7 +139,7 @@ class ComputeRole {
       },
       { log, net: systemNet },
     );
-    opened.add(() => control.close());
+    opened.defer(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
       // A controller of release 0.6 needs `tellsShutdowns`.
       hello: async () => ({ nbdSocketPath, version, tellsShutdowns: true }),
@@ -156,7 +155,7 @@ class ComputeRole {
       ...nodeClockCalls(time.keeper),
     };
     void this.stayJoined(calls);
-    opened.add(() => {
+    opened.defer(() => {
       this.closed = true;
     });
     log.info({ controller: config.controller }, 'up');
@@ -211,7 +210,11 @@ class ComputeRole {
   }
 
   /** Listens on a local socket and relays each connection. */
-  private async relay(path: string, onwards: () => Socket, opened: Undo): Promise<void> {
+  private async relay(
+    path: string,
+    onwards: () => Socket,
+    opened: AsyncDisposableStack,
+  ): Promise<void> {
     const open = new Set<Socket>();
     const server = createServer((near) => {
       const far = onwards();
@@ -226,7 +229,7 @@ class ComputeRole {
       pipeline(far, near).then(end, end);
     });
     await listenPrivately(server, path);
-    opened.add(() => {
+    opened.defer(() => {
       server.close();
       for (const socket of open) socket.destroy();
     });

@@ -1,6 +1,6 @@
 /** Reads a single machine's data disks before it serves them, and keeps their copies current. */
 
-import { ifThere, repeatPoll, type Undo } from '#common';
+import { ifThere, repeatPoll } from '#common';
 import { findFormerPlacement, type PlacementSearch } from '#membership/disks/former-placement';
 import { MachineRecord } from '#membership/disks/machine-record';
 import { decodeRecordCopy, newestCopy, readCurrentCopy } from '#membership/disks/record-copies';
@@ -44,9 +44,9 @@ export async function openMachineRecord(
 export function keepMachineRecord(
   record: MachineRecord,
   { clock, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   const run = () => record.update();
-  opened.add(run);
+  opened.defer(run);
   repeatPoll({ clock, log, name: 'copy of keys and settings', everyMs: 2_000, run }, opened);
 }

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { ensureFree, Failure, Forwarder, Gauge, type HttpRoute, messageOf, Undo } from '#common';
+import { ensureFree, Failure, Forwarder, Gauge, type HttpRoute, messageOf } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import type { MemberHooks, MemberSlot } from '#membership/members/member-slot';
 import { Invitations } from '#membership/nodes/invitations';
@@ -21,14 +21,14 @@ export class MemberSwitch implements MemberSlot {
   current: RunningMember | undefined;
   private readonly local: LocalControlPlane;
   private readonly context: ServerContext;
-  private readonly opened: Undo;
+  private readonly opened: AsyncDisposableStack;
   /** Closes after the data plane, whose volumes write their last checkpoints to other members. */
-  private readonly connections = new Undo();
+  private readonly connections = new AsyncDisposableStack();
   private readonly started = Promise.withResolvers<OpenedDataPlane>();
   private isClosing = false;
   private becoming: Promise<RunningMember> | undefined;
 
-  constructor(local: LocalControlPlane, context: ServerContext, opened: Undo) {
+  constructor(local: LocalControlPlane, context: ServerContext, opened: AsyncDisposableStack) {
     this.local = local;
     this.context = context;
     this.opened = opened;
@@ -38,7 +38,7 @@ export class MemberSwitch implements MemberSlot {
       Reflect.set(this.control, name, (...args: unknown[]) =>
         Reflect.get(this.current?.control ?? local.control, name)(...args),
       );
-    opened.add(() => this.connections.run());
+    opened.use(this.connections);
     const isUp = async () =>
       local.process.find('listening') !== undefined || (await this.current?.controller.isUp());
     new Gauge({
@@ -79,14 +79,14 @@ export class MemberSwitch implements MemberSlot {
         member.status.roles.push(async () => ({ outages }));
       },
     );
-    opened.add(() => member.close());
+    opened.defer(() => member.close());
     await member.start();
   }
 
   /** Joins that arrived during the start wait for this call. */
   acceptJoins(plane: OpenedDataPlane): void {
     // The member closes first, which ends the calls that wait for a controller.
-    this.opened.add(async () => {
+    this.opened.defer(async () => {
       this.isClosing = true;
       await Promise.allSettled([this.becoming]);
       await this.current?.close();

@@ -1,6 +1,6 @@
 /** Opens the cloud of `pileus up`, alone or as a member: folder, devices, then the planes. */
 
-import { Idleness, messageOf, type Random, randomHex, Undo, WorkHealth } from '#common';
+import { Idleness, messageOf, type Random, randomHex, WorkHealth } from '#common';
 import { openProcessClock } from '#membership/clock/process-clock';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { type ArrangeOptions, arrangeDisks } from '#membership/disks/arrange-disks';
@@ -89,7 +89,7 @@ export async function openCloud(
   const mistakes = [...doubts, ...withoutEffect({ settings, written })];
   for (const line of [...mistakes, ...unknownVariables(process.env, settingsSections)])
     process.stderr.write(`warning: ${line}\n`);
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   try {
     machine.prepare(settings, log, opened);
     const existing = findCluster(folder);
@@ -161,7 +161,7 @@ export async function openCloud(
       guard,
       startsWithoutDevices: isMember,
     });
-    opened.add(() => closeDevices(devices, clock));
+    opened.defer(() => closeDevices(devices, clock));
     const isDeferred = !isMember && existing === undefined;
     const issuer = ownCertificates({ folder, isDeferred }, context, opened);
     const nodeTls = await issuer.open(controllerCertificate);
@@ -179,7 +179,7 @@ export async function openCloud(
       },
       connect: connectNodes({ tls: nodeTls, salt }, context),
     });
-    opened.add(() => membership.close());
+    opened.defer(() => membership.close());
     followCluster(context, membership);
     const ofDisks = { folder, map, devices, membership, salt, masterKeys, onStep };
     const machineRecord = isMember ? undefined : await openMachineRecord(ofDisks, context);
@@ -220,7 +220,7 @@ export async function openCloud(
     );
     watchDataFolder({ folder, supervisor }, context, opened);
     const keeping = startFileScrubber(folder, clock, log);
-    opened.add(() => keeping.stop());
+    opened.defer(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, baseAddress, only);
     if (machineRecord !== undefined) keepMachineRecord(machineRecord, context, opened);
     log.info(
@@ -231,13 +231,13 @@ export async function openCloud(
       ...planes,
       close: async () => {
         log.info('closing');
-        await opened.run();
+        await opened.disposeAsync();
         log.info('closed');
       },
     };
   } catch (error) {
     log.error({ err: error }, `start failed: ${messageOf(error)}`);
-    await opened.run();
+    await opened.disposeAsync();
     throw error;
   }
 }

@@ -11,7 +11,6 @@ import {
   systemClock,
   systemNet,
   systemRandom,
-  Undo,
   WorkHealth,
 } from '#common';
 import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
@@ -76,7 +75,7 @@ function hasSalt(config: NodeConfig): boolean {
   return fs.existsSync(join(config.secrets, 'salt'));
 }
 
-async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContext> {
+async function contextOf(config: NodeConfig, opened: AsyncDisposableStack): Promise<ServerContext> {
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
   const [level, work] = [settings.cloud.logLevel, new WorkHealth(systemClock)];
@@ -105,12 +104,12 @@ async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContex
 async function live(
   config: NodeConfig,
   print: Print,
-  open: (opened: Undo, refusal: AbortController) => Promise<void>,
+  open: (opened: AsyncDisposableStack, refusal: AbortController) => Promise<void>,
 ): Promise<void> {
   const folder = dataFolder(config.data);
   await claimWhenFree(folder);
   const stopped = firstSignal();
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   const refusal = new AbortController();
   const refused = once(refusal.signal, 'abort');
   try {
@@ -118,11 +117,11 @@ async function live(
     print(`${config.name} is ready`);
     notifySystemdReady();
     const idleMemory = watchIdleMemory(systemClock, { pauseMs: burstPauseMs });
-    opened.add(() => idleMemory.close());
+    opened.defer(() => idleMemory.close());
     await Promise.race([stopped, refused]);
     refusal.signal.throwIfAborted();
   } finally {
-    await opened.run();
+    await opened.disposeAsync();
     releaseDataFolder(folder);
   }
   process.exit(0);
@@ -147,7 +146,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const expectsWitnesses = config.controller !== undefined;
     const guard = await openGuard({ folder, expectsWitnesses }, context, opened);
     const node = await openStorageNode(folder, config, { ...context, guard });
-    opened.add(() => closeDevices(node.devices, context.clock));
+    opened.defer(() => closeDevices(node.devices, context.clock));
     const { devices, epochs } = node;
     const { settings, log } = context;
     let nearby: DeviceServer | undefined;
@@ -164,7 +163,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     // Listens before the port, so that a local client never falls back to TLS.
     if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
       nearby = await serveDevices({ ...shared, ...localSocketAt(path, saltOf(config)) });
-      opened.add(() => nearby?.close());
+      opened.defer(() => nearby?.close());
     }
     const address = { host: config.host, port: config.port };
     const { controller, name, secrets } = config;
@@ -178,7 +177,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       context,
     );
     const repair = new NodeRepair({ folder, devices, connect, context });
-    opened.add(() => repair.close());
+    opened.defer(() => repair.close());
     await repair.follow(node.map());
     const adopt = async (map: ClusterMap) => {
       await node.adopt(map);
@@ -228,9 +227,9 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
     const controllers = () => [controller ?? addressOf(baseAddress, 'hosts')];
     const tls = openNodeCertificate({ ...context, secrets: config.secrets, controllers }, opened);
     const membership = membershipOf(config, context, { tls, isFollower: controller !== undefined });
-    opened.add(() => membership.close());
-    const link = new Undo();
-    opened.add(() => link.run());
+    opened.defer(() => membership.close());
+    const link = new AsyncDisposableStack();
+    opened.use(link);
     const opening = new ApiNodeStartup(async (map) => {
       await membership.adopt(map);
       return membership.map.epoch;
@@ -280,7 +279,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
       opened,
     );
     // Disconnect first, so that no new map arrives during the close.
-    opened.add(() => link.run());
+    opened.use(link);
     opening.opened();
   });
 }

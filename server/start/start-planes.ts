@@ -4,7 +4,7 @@
  * It ends with this process, and repeats its own steps whenever it is restarted alone.
  */
 
-import { messageOf, type Undo } from '#common';
+import { messageOf } from '#common';
 import { installIsal } from '#common/system/packages';
 import type { CloudInfo } from '#core/control/calls/call-results';
 import { awaitRefilledQuorum } from '#membership/disks/second-replica';
@@ -44,7 +44,7 @@ export interface RunningPlanes {
 export async function startPlanes(
   { controlPlane, isMember, controlPlaneName, ...parts }: StartParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<RunningPlanes> {
   const { folder, baseAddress, only, salt, supervisor } = parts;
   const { handoverKey } = parts.masterKeys;
@@ -74,12 +74,12 @@ export async function startPlanes(
   if (only === 'all') {
     const { quiesceContainers } = await import('#compute-hooks/drivers/container/quiesce');
     const guests = () => (folder.files.existsSync(folder.root) ? guestsFolders(folder) : []);
-    opened.add(() => quiesceContainers(guests(), context.log));
+    opened.defer(() => quiesceContainers(guests(), context.log));
   } else if (supervisor !== undefined) {
     // With servers, ISA-L comes with their packages.
     const stopping = new AbortController();
     installIsal(stopping.signal).catch((error: unknown) => context.log.warn(messageOf(error)));
-    opened.add(() => stopping.abort());
+    opened.defer(() => stopping.abort());
   }
 
   // 3. The control plane opens the database and identity, and creates the first buckets.
@@ -100,7 +100,7 @@ export async function startPlanes(
   };
   controlProcess.allowOpening(() => members.current?.controlInput(input) ?? input);
   // From here the control plane uses the data plane, so a failed start must stop it first.
-  opened.add(() => controlProcess.close());
+  opened.defer(() => controlProcess.close());
   plane.listenersTls?.tls.follow(
     (pair) => void controlProcess.find('opened')?.replaceCertificate?.(pair),
   );
@@ -120,7 +120,7 @@ export async function startPlanes(
     await listenForVolumes(plane, context, opened);
   }
   // Likewise, its services use these listeners.
-  opened.add(() => controlProcess.close());
+  opened.defer(() => controlProcess.close());
 
   // 5. The services open, their operations continue, and the API and the dashboard answer.
   controlProcess.allowServices(objectApi);

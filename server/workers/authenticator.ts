@@ -1,6 +1,6 @@
 /** Adapts the copy of identity to the authenticator of S3 and Swift. */
 
-import { isFailure, type Undo } from '#common';
+import { isFailure } from '#common';
 import type { SignOns } from '#core/dashboard/sign-ons';
 import type { OpenIdProviders } from '#core/identity/federation/openid';
 import {
@@ -29,7 +29,7 @@ export function followIdentity(
   { folder, lease }: { readonly folder: DataFolder; lease(): IdentityLease | undefined },
   source: IdentitySource,
   { clock, settings, random, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): {
   readonly authenticator: Authenticator;
   readonly identity: ObjectIdentity;
@@ -51,7 +51,7 @@ export function followIdentity(
     lease,
     isShared: settings.state.url !== '',
   });
-  opened.add(() => follower.close());
+  opened.defer(() => follower.close());
   return {
     authenticator: {
       ...adaptIdentity(follower),

@@ -1,5 +1,4 @@
 /** Serves this process's devices to other nodes, from every worker at one port. */
-import { Undo } from '#common';
 import { keepRenewed, reloadCertificates } from '#membership/tls/certificates';
 import {
   type DeviceService,
@@ -30,16 +29,16 @@ export interface ServedDevices {
 export async function serveFromWorkers(
   served: ServedDevices,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<() => Promise<void>> {
   const { workers } = context;
   const { address, tls, ringEpochs } = served;
   const server = await listen(served, workers, context);
-  const others = new Undo();
-  opened.add(async () => void (await Promise.all([server.close(), others.run()])));
+  const others = new AsyncDisposableStack();
+  opened.defer(async () => void (await Promise.all([server.close(), others.disposeAsync()])));
   if (workers !== undefined) {
     offerCalls<MainDeviceCalls>(workers.threads, { serverCertificate: async () => ({ ...tls }) });
-    others.add(
+    others.defer(
       await workers.addRole<DeviceWorkerCalls>({
         join: (worker) => worker.serveDevices(address, ringEpochs),
         leave: (worker) => worker.closeDeviceServer(),
@@ -64,7 +63,7 @@ export function deviceWorkerCalls(
   served: Pick<ServedDevices, 'devices' | 'rowOwner'>,
   context: ServerContext,
 ): DeviceWorkerCalls {
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   const ringEpochs = { current: 0, least: 0 };
   // Calls may overtake each other, and epochs only rise.
   const follow = ({ current, least }: RingEpochs) => {
@@ -82,7 +81,7 @@ export function deviceWorkerCalls(
         opened,
       );
       const server = await listen({ ...served, address, tls, ringEpochs }, workers, context);
-      opened.add(() => server.close());
+      opened.defer(() => server.close());
       endStale = server.endStale;
     },
     followEpochs: async (epochs) => {
@@ -90,7 +89,7 @@ export function deviceWorkerCalls(
       endStale?.();
     },
     reloadCertificates: () => reloadCertificates(context.clock),
-    closeDeviceServer: () => opened.run(),
+    closeDeviceServer: () => opened.disposeAsync(),
   };
 }
 

@@ -1,6 +1,6 @@
 /** Opens what each worker runs: a cluster client, the object service, and its listeners. */
 
-import { type ServerTls, soleThread, type Undo } from '#common';
+import { type ServerTls, soleThread } from '#common';
 import type { SlowCalls } from '#common/work/slow-calls';
 import { trustedProxiesOf } from '#core/api/settings';
 import { loadFormerHashes } from '#membership/disks/former-placement';
@@ -45,7 +45,7 @@ export interface ApiParts {
 export function openCluster(
   { folder, membership, salt, workers, slowCalls }: ApiParts & { readonly slowCalls: SlowCalls },
   { clock, settings, random, log, memoryBudget, metrics, machine }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Cluster {
   const threads = workers?.threads;
   const cluster = createCluster({
@@ -65,7 +65,7 @@ export function openCluster(
     memoryBudget,
     metrics,
   });
-  opened.add(() => cluster.close());
+  opened.defer(() => cluster.close());
   return cluster;
 }
 
@@ -154,11 +154,11 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'salt'> {
 export async function listenForObjects(
   { folder, membership, baseAddress, masterKeys, tls, served, workers }: ObjectListenerParts,
   { clock, settings, random, log, metrics, net }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ObjectApi> {
   const audit = openAuditOutbox(served.objects.records, { clock, random, log }, opened);
   // It runs after both listeners have closed.
-  opened.add(() => served.requests?.flush());
+  opened.defer(() => served.requests?.flush());
   const listenerOf = (service: 's3' | 'swift') => ({
     ...served,
     audit,
@@ -198,6 +198,6 @@ export async function listenForObjects(
     notifier: s3.notifier,
     admission: s3.admission,
   });
-  opened.add(() => swift.close());
+  opened.defer(() => swift.close());
   return { swift: swift.serve, s3: s3.serve };
 }

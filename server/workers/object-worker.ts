@@ -1,6 +1,6 @@
 /** The object API in a worker thread. To the cluster it is an API node without background work. */
 
-import { assert, ServerTls, startJob, Undo } from '#common';
+import { assert, ServerTls, startJob } from '#common';
 import { Forwarder } from '#common/http/forwarding';
 import { SlowCalls } from '#common/work/slow-calls';
 import { trustedProxiesOf } from '#core/api/settings';
@@ -45,7 +45,12 @@ export async function openObjectWorker(
   const { threads } = workers;
   const main = callsOf<MainCalls>(threads, 0);
   // Workers call each other's services and clients, so all close one layer before the next.
-  const [apiPort, listeners, services, clients] = [new Undo(), new Undo(), new Undo(), new Undo()];
+  const [apiPort, listeners, services, clients] = [
+    new AsyncDisposableStack(),
+    new AsyncDisposableStack(),
+    new AsyncDisposableStack(),
+    new AsyncDisposableStack(),
+  ];
   const membership = await openMembership(parts, context, clients);
   const api = { folder, salt, masterKeys: new FolderKeys(parts), membership, workers };
   const slowCalls = new SlowCalls(workers.counters.slowCalls);
@@ -53,7 +58,7 @@ export async function openObjectWorker(
   membership.followedBy([cluster]);
   await membership.relocate(parts.addresses);
   const objects = createObjects({ ...api, cluster, soleCoordinator }, context);
-  services.add(() => objects.close());
+  services.defer(() => objects.close());
   const pace = { clock: context.clock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
   const lease = borrowLease(main, context.clock);
   const identity = followIdentity({ folder, lease: () => lease }, main, context, services);
@@ -62,7 +67,7 @@ export async function openObjectWorker(
   const keep = main.keepRequests;
   const requests = new RequestRecorder({ clock: context.clock, slowCalls, keep });
   const regions = followRegions(objects, { threads, stored });
-  services.add(() => regions(undefined));
+  services.defer(() => regions(undefined));
   let tls: ServerTls | undefined;
   let data: ObjectApi | undefined;
   return {
@@ -78,7 +83,7 @@ export async function openObjectWorker(
       const served = { objects, stored, traffic, requests, authenticator };
       data = await listenForObjects({ ...api, baseAddress, tls, served }, context, listeners);
       const watching = startJob(objects.shards.watch, pace);
-      listeners.add(() => watching.stop());
+      listeners.defer(() => watching.stop());
     },
     listenAtApiPort: async (address, socket) => {
       const { settings, net, clock } = context;
@@ -94,9 +99,9 @@ export async function openObjectWorker(
         isDraining: () => workers.balances.http.isDraining,
         closeMs: settings.proxy.closeMs,
       });
-      apiPort.add(() => listener.close());
+      apiPort.defer(() => listener.close());
     },
-    closeApiPort: () => apiPort.run(),
+    closeApiPort: () => apiPort.disposeAsync(),
     replaceCertificate: async (pair) => tls?.replace(pair),
     identityChanged: async () => identity.forget(),
     takeTraffic: async () => [...traffic.take()].map(([account, lines]) => [account, [...lines]]),
@@ -120,16 +125,16 @@ export async function openObjectWorker(
       });
     },
     prepareToEnd: () => objects.prepareToEnd(),
-    closeListeners: () => listeners.run(),
-    closeObjects: () => services.run(),
-    closeCluster: () => clients.run(),
+    closeListeners: () => listeners.disposeAsync(),
+    closeObjects: () => services.disposeAsync(),
+    closeCluster: () => clients.disposeAsync(),
   };
 }
 
 async function openMembership(
   { workers: { threads }, map, member, salt, devices }: ObjectWorkerParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Membership> {
   const { log } = context;
   const renew = callsOf<MainCalls>(threads, 0).clientCertificate;
@@ -145,6 +150,6 @@ async function openMembership(
     clock: context.clock,
     log: log.child({}, { level: 'warn' }),
   });
-  opened.add(() => membership.close());
+  opened.defer(() => membership.close());
   return membership;
 }

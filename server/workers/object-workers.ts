@@ -4,7 +4,7 @@
  * Every running worker has a cluster client and an object service, since it may own slices.
  */
 
-import { type KeyAndCertificate, Undo } from '#common';
+import type { KeyAndCertificate } from '#common';
 import type { SlowCalls } from '#common/work/slow-calls';
 import { type ClusterMap, encodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -73,11 +73,11 @@ export class ObjectWorkers implements RingFollower {
   }
 
   /** Runs before the main thread's own object service exists. */
-  async open(opened: Undo): Promise<void> {
+  async open(opened: AsyncDisposableStack): Promise<void> {
     const { membership, salt, soleCoordinator } = this.parts;
     const { handoverKey } = this.parts.masterKeys;
     const { workers } = this.context;
-    opened.add(() => this.requestLog.close());
+    opened.defer(() => this.requestLog.close());
     if (workers === undefined) return;
     offerCalls(workers.threads, mainCalls(this.parts, this.requestLog));
     const leave = await workers.addRole<ObjectWorkerCalls & WorkerCalls>({
@@ -93,7 +93,7 @@ export class ObjectWorkers implements RingFollower {
         await worker.closeObjects().finally(() => worker.closeCluster());
       },
     });
-    opened.add(leave);
+    opened.defer(leave);
     workers.writeTo(membership.devices);
   }
 
@@ -124,15 +124,18 @@ export class ObjectWorkers implements RingFollower {
     }
   }
 
-  async listen(parts: Omit<ObjectListenerParts, 'workers'>, opened: Undo): Promise<ObjectApi> {
+  async listen(
+    parts: Omit<ObjectListenerParts, 'workers'>,
+    opened: AsyncDisposableStack,
+  ): Promise<ObjectApi> {
     const { workers, settings } = this.context;
     if (workers === undefined)
       return await listenForObjects({ ...parts, workers }, this.context, opened);
     const { baseAddress, tls } = parts;
-    const [own, others] = [new Undo(), new Undo()];
-    opened.add(async () => void (await Promise.all([own.run(), others.run()])));
+    const [own, others] = [new AsyncDisposableStack(), new AsyncDisposableStack()];
+    opened.defer(async () => void (await Promise.all([own.disposeAsync(), others.disposeAsync()])));
     const handlers = await listenForObjects({ ...parts, workers }, this.context, own);
-    others.add(
+    others.defer(
       await workers.addRole<ObjectWorkerCalls>({
         join: (worker) => worker.listen(baseAddress, tls?.pair),
         leave: (worker) => worker.closeListeners(),
@@ -140,7 +143,7 @@ export class ObjectWorkers implements RingFollower {
     );
     const replace = (pair: KeyAndCertificate) => this.each((one) => one.replaceCertificate(pair));
     if (tls !== undefined) {
-      others.add(tls.follow((pair) => void replace(pair)));
+      others.defer(tls.follow((pair) => void replace(pair)));
       // It may have been renewed meanwhile.
       await replace(tls.pair);
     }

@@ -45,7 +45,7 @@ export const systemMachine = (): Machine => ({
   prepare: ({ cloud }, log, opened) => {
     applyInstallSetting(cloud);
     const descriptors = watchDescriptors(log);
-    opened.add(() => descriptors.stop());
+    opened.defer(() => descriptors.stop());
   },
   openMemory: openKeptMemory,
   joinMemory: joinKeptMemory,

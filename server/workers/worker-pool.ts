@@ -6,7 +6,7 @@
  * no call to or from it is pending, and no other thread can read its memory.
  */
 
-import { KeyedLocks, type Logger, pollUntil, ThreadCalls, Undo, unlessLate } from '#common';
+import { KeyedLocks, type Logger, pollUntil, ThreadCalls, unlessLate } from '#common';
 import type { WorkerRole } from '../process/context.ts';
 import type { Machine, Thread, Threads, WorkerStart } from '../process/machine.ts';
 import { watchUtilization } from './event-loop.ts';
@@ -188,10 +188,10 @@ export class WorkerPool {
   }
 
   private async leave(worker: number, roles: readonly WorkerRole<never>[]): Promise<void> {
-    const steps = new Undo();
+    const steps = new AsyncDisposableStack();
     for (const role of roles)
-      steps.add(() => role.leave(callsOf<never>(this.threads, worker), worker));
-    await steps.run();
+      steps.defer(() => role.leave(callsOf<never>(this.threads, worker), worker));
+    await steps.disposeAsync();
   }
 
   /** Ends a thread that has left its roles. */

@@ -6,15 +6,7 @@
  * - active: it owns slices, and has their stores;
  * - serving: it takes connections.
  */
-import {
-  type Clock,
-  type Logger,
-  reportFailure,
-  reportSuccess,
-  sumOf,
-  type Undo,
-  unlessLate,
-} from '#common';
+import { type Clock, type Logger, reportFailure, reportSuccess, sumOf, unlessLate } from '#common';
 import type { WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { SharedCounters } from '../process/machine.ts';
@@ -85,7 +77,7 @@ export class WorkerScaler {
     parts.pool.threads.offer('prepare slices', (slices: number) => this.untilPrepared(slices));
   }
 
-  async start(opened: Undo): Promise<void> {
+  async start(opened: AsyncDisposableStack): Promise<void> {
     const { clock } = this.parts;
     await this.grow();
     const sample = () => {
@@ -93,7 +85,7 @@ export class WorkerScaler {
       timer = clock.after(isQuiet ? quietSampleMs : sampleMs, sample);
     };
     let timer = clock.after(sampleMs, sample);
-    opened.add(() => timer.cancel());
+    opened.defer(() => timer.cancel());
   }
 
   /** Keeps a worker active until the result is called. */

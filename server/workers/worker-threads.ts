@@ -1,13 +1,6 @@
 /** Gives a process its workers, and reports on all of them. */
 
-import {
-  type FailingWork,
-  KeyedLocks,
-  type Metrics,
-  mergeMetrics,
-  randomHex,
-  type Undo,
-} from '#common';
+import { type FailingWork, KeyedLocks, type Metrics, mergeMetrics, randomHex } from '#common';
 import { meterMemory } from '#common/memory/memory-metrics';
 import { slowCallsMemory } from '#common/work/slow-calls';
 import { areOnHardDisks } from '#membership/disks/examine-disks';
@@ -42,7 +35,7 @@ export interface WorkersOptions {
 export async function startWorkers(
   context: ServerContext,
   { folder, devices, deviceIds = [], shrinksCaches = false }: WorkersOptions,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<ServerContext> {
   const { clusterId, name, settings, log, clock, machine } = context;
   meterWorker(0, context.metrics);
@@ -63,7 +56,7 @@ export async function startWorkers(
   const counters = createCounters(count, randomHex(context.random, 8));
   const start = { counters, clusterId, name, settings, folder: folder.root };
   const pool = new WorkerPool({ group, start, machine, log });
-  opened.add(() => pool.close());
+  opened.defer(() => pool.close());
   const { threads } = pool;
   const stores = createStores({ threads, disks: counters.disks }, folder, context);
   offerCollection(threads);
@@ -76,7 +69,7 @@ export async function startWorkers(
     mayLeave: async (worker, number) => !stores.hasStoresIn(number) && (await worker.isSettled()),
     leave: async (_, number) => stores.leave(number),
   });
-  opened.add(async () => void (await pool.each((worker: WorkerCalls) => worker.flushLog())));
+  opened.defer(async () => void (await pool.each((worker: WorkerCalls) => worker.flushLog())));
   const share = workerShare(threads, counters, machine);
   const listeners = new SharedListeners(share, pool, group);
   const { workerIdleMs: idleMs, workerCycleMs } = settings.cloud;

@@ -12,7 +12,6 @@ import {
   systemClock,
   systemNet,
   systemRandom,
-  Undo,
   unlimitedMemory,
   WorkHealth,
 } from '#common';
@@ -27,7 +26,7 @@ import { TestDatabase } from '../../core/state/testing/engines.ts';
 
 let root: string;
 let database: TestDatabase;
-const opened = new Undo();
+const opened = new AsyncDisposableStack();
 let one: ControlCore;
 let two: ControlCore;
 let urls: string[];
@@ -76,7 +75,7 @@ async function listen(controller: ControlCore): Promise<string> {
       findContainers: async () => [],
     },
   });
-  opened.add(() => server.close());
+  opened.defer(() => server.close());
   return server.url;
 }
 
@@ -96,7 +95,7 @@ beforeAll(async () => {
   urls = await Promise.all([listen(one), listen(two)]);
 });
 afterAll(async () => {
-  await opened.run();
+  await opened.disposeAsync();
   await database.remove();
   fs.rmSync(root, { recursive: true });
 });

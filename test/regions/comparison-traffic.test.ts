@@ -12,7 +12,7 @@ import * as net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { assert, createMetrics, defaultsOf, systemNet, Undo, unlimitedMemory } from '#common';
+import { assert, createMetrics, defaultsOf, systemNet, unlimitedMemory } from '#common';
 import { until } from '#common/testing/until';
 import { ownRelease } from '#membership/version';
 import { createObjectService, objectSettings } from '#objects';
@@ -32,7 +32,7 @@ const bucket = { account: 'AUTH_a', name: 'photos' };
 const loadedAtOnce = 512;
 const idleMs = 10_000;
 const quiet = () => {};
-const opened = new Undo();
+const opened = new AsyncDisposableStack();
 /** 60 bytes. */
 const nameOf = (index: number) => `customers/2026/originals/${String(index).padStart(31, '0')}.jpg`;
 
@@ -56,14 +56,14 @@ async function openRelay(path: string): Promise<string> {
     }
   });
   await once(relay.listen(0, '127.0.0.1'), 'listening');
-  opened.add(() => void relay.close());
+  opened.defer(() => void relay.close());
   return `127.0.0.1:${(relay.address() as net.AddressInfo).port}`;
 }
 
 /** It never becomes the sender of buckets, so only the comparison can repair a difference. */
 async function openRegion(folder: string) {
   const store = await openStore(folder, 1);
-  opened.add(() => store.close());
+  opened.defer(() => store.close());
   const { salt } = store;
   const cluster = createCluster({
     ...shared,
@@ -95,7 +95,7 @@ async function openRegion(folder: string) {
         call: (region, urgent) => regions.of<BucketCalls>(region, 'buckets', { urgent }),
       },
     });
-    opened.add(() => buckets.close());
+    opened.defer(() => buckets.close());
     regions.offer('buckets', (from) => buckets.calls(from));
     regions.addComparison('bucket', buckets.comparisons.compare);
     joined.resolve(buckets);
@@ -114,13 +114,13 @@ async function openRegion(folder: string) {
     advertisedAddress: address,
     roles: [openBuckets],
   });
-  opened.add(() => link.disconnect());
+  opened.defer(() => link.disconnect());
   return { store, cluster, objects, link, buckets: joined.promise };
 }
 
 beforeAll(async () => {
   const folder = scratchFolder('comparison-traffic');
-  opened.add(() => rm(folder, { recursive: true }));
+  opened.defer(() => rm(folder, { recursive: true }));
   [paris, oslo] = [await openRegion(join(folder, 'paris')), await openRegion(join(folder, 'oslo'))];
   const { token } = await paris.link.commands['region-invite']({ name: 'paris' }, quiet);
   await oslo.link.commands['region-join']({ name: 'oslo', token }, quiet);
@@ -152,7 +152,7 @@ beforeAll(async () => {
   await sleep(idleMs);
   idleBytesPerS = (1000 * (relayedBytes - bytesBefore)) / (performance.now() - beganMs);
 });
-afterAll(() => opened.run());
+afterAll(() => opened.disposeAsync());
 
 async function verify(what: string) {
   const [bytesBefore, cpuBefore, beganMs] = [relayedBytes, process.cpuUsage(), performance.now()];

@@ -1,6 +1,6 @@
 /** Chooses and checks the address range of the network `public` on this machine. */
 import * as os from 'node:os';
-import { Failure, systemNet, type Undo } from '#common';
+import { Failure, systemNet } from '#common';
 import { firstFreeRange } from '../addresses/free-range.ts';
 import { claimRange } from './range-claims.ts';
 
@@ -33,7 +33,10 @@ function addressesOfMachine(except: readonly string[] = []): string[] {
 }
 
 /** The first range from `preferred` on that no interface or other cloud on this machine uses. */
-export async function chooseRange(preferred: string, claims: Undo | undefined): Promise<string> {
+export async function chooseRange(
+  preferred: string,
+  claims: AsyncDisposableStack | undefined,
+): Promise<string> {
   const taken = addressesOfMachine();
   for (;;) {
     const range = firstFreeRange(preferred, taken);

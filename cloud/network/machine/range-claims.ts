@@ -3,7 +3,7 @@
  * choosing a range and using it. The kernel releases a lock when its process exits.
  */
 import { createServer } from 'node:net';
-import { isFailure, type Net, type Undo } from '#common';
+import { isFailure, type Net } from '#common';
 
 /** `chosen` reserves a range that may never be used; `carried` is configured on an interface. */
 export type ClaimKind = 'chosen' | 'carried';
@@ -12,7 +12,7 @@ export type ClaimKind = 'chosen' | 'carried';
 export async function claimRange(
   net: Net,
   claim: { readonly range: string; readonly kind: ClaimKind },
-  held: Undo,
+  held: AsyncDisposableStack,
 ): Promise<boolean> {
   const server = createServer((socket) => socket.destroy());
   try {
@@ -23,6 +23,6 @@ export async function claimRange(
     throw error;
   }
   server.unref();
-  held.add(() => new Promise((resolve) => server.close(() => resolve())));
+  held.defer(() => new Promise((resolve) => server.close(() => resolve())));
   return true;
 }

@@ -1,6 +1,6 @@
 /** Copies all rows between two databases of the same schema, and verifies before committing. */
 import { crc32 } from 'node:zlib';
-import { Failure, messageOf, Undo } from '#common';
+import { Failure, messageOf } from '#common';
 import { postgresTables } from './postgres-tables.ts';
 import { sqliteTables } from './sqlite-tables.ts';
 import type { Direction, Row, Table, TableStore } from './table-store.ts';
@@ -16,19 +16,15 @@ export interface CopyReport {
 export async function copyDatabase(
   ends: Readonly<Record<Direction, DatabaseLocation>>,
 ): Promise<CopyReport> {
-  const opened = new Undo();
+  await using opened = new AsyncDisposableStack();
   const open = async (direction: Direction) => {
     const end = ends[direction];
     const store =
       'url' in end ? await postgresTables(end.url, direction) : sqliteTables(end.path, direction);
-    opened.add(() => store.close());
+    opened.defer(() => store.close());
     return store;
   };
-  try {
-    return await copyTables(await open('source'), await open('target'));
-  } finally {
-    await opened.run();
-  }
+return await copyTables(await open('source'), await open('target'));
 }
 
 export async function copyTables(source: TableStore, target: TableStore): Promise<CopyReport> {

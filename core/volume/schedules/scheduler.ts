@@ -6,7 +6,7 @@
  *   3. Advance the due time, and delete the snapshots that the schedule no longer keeps.
  */
 
-import { isFailure, type StepOutcome, startJob, type Undo } from '#common';
+import { isFailure, type StepOutcome, startJob } from '#common';
 import { findRows, updateRows } from '#core/state';
 import { beginSnapshotDelete, takeSnapshots } from '../changes/snapshots.ts';
 import type { VolumeCore } from '../core.ts';
@@ -51,7 +51,7 @@ export class Scheduler {
     this.core = core;
   }
 
-  start(opened: Undo): void {
+  start(opened: AsyncDisposableStack): void {
     const { clock, log, operations, onScheduled } = this.core;
     const { restore } = operations;
     const isPaused = () => !restore.isChecked || restore.checkResource !== undefined;
@@ -60,7 +60,7 @@ export class Scheduler {
       { clock, log, restRatio: 1, idleMs: () => this.idleMs, isPaused },
     );
     onScheduled.push(job.wake);
-    opened.add(() => job.stop());
+    opened.defer(() => job.stop());
   }
 
   status(): ReturnType<typeof scheduleStatus> {

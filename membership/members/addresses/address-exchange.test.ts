@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { silentLogger, Undo, VirtualClock } from '#common';
+import { silentLogger, VirtualClock } from '#common';
 import type { MemberCore } from '../member-core.ts';
 import { AddressExchange } from './address-exchange.ts';
 import type { Beacon } from './link-beacon.ts';
@@ -37,10 +37,10 @@ test("a flood of beacons opens few connections, and does not displace a member's
     socket.write(`${JSON.stringify(statement)}\n`);
     return socket;
   };
-  const opened = new Undo();
+  const opened = new AsyncDisposableStack();
   new AddressExchange(core, { dial }, beacon).start(opened);
   await clock.advance(20_000);
-  await opened.run();
+  await opened.disposeAsync();
   expect(forged).toBeGreaterThan(100);
   expect(dialed.filter((host) => host.startsWith('forged'))).toHaveLength(64);
   expect(dialed).toContain('moved');

@@ -11,15 +11,7 @@
 import type { Duplex } from 'node:stream';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import {
-  backoffMs,
-  Failure,
-  ifReachable,
-  messageOf,
-  repeatPoll,
-  type Undo,
-  unlessLate,
-} from '#common';
+import { backoffMs, Failure, ifReachable, messageOf, repeatPoll, unlessLate } from '#common';
 import { readLine } from '#wire/rpc/read-line';
 import { type BaseAddress, isSameBaseAddress, portOf } from '../../ports.ts';
 import { JoinRequest, joinAddress } from '../joining/join-request.ts';
@@ -72,9 +64,9 @@ export class AddressExchange {
     });
   }
 
-  start(opened: Undo): void {
+  start(opened: AsyncDisposableStack): void {
     const { clock, log } = this.core;
-    opened.add(() => this.beacon?.close());
+    opened.defer(() => this.beacon?.close());
     const run = () => this.round();
     repeatPoll({ clock, log, name: 'finding members', everyMs: roundMs, run }, opened);
   }

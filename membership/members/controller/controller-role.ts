@@ -1,6 +1,6 @@
 /** What makes a member a possible controller: its leadership, the reconciler and admission. */
 import type { Duplex } from 'node:stream';
-import { repeatPoll, type Undo } from '#common';
+import { repeatPoll } from '#common';
 import { type AdmissionParts, admit } from '../joining/admission.ts';
 import type { JoinRequest } from '../joining/join-request.ts';
 import type { MemberCore } from '../member-core.ts';
@@ -66,7 +66,7 @@ export class ControllerRole {
    * Resumes this member's term, if it was the controller. `openRoles` runs once before that, and
    * not while the member is still joining.
    */
-  async start(openRoles: () => Promise<void>, opened: Undo): Promise<void> {
+  async start(openRoles: () => Promise<void>, opened: AsyncDisposableStack): Promise<void> {
     const { core, leadership, shared } = this;
     let opening: Promise<void> | undefined;
     const open = () => (opening ??= openRoles().then(() => leadership.open()));
@@ -90,9 +90,13 @@ export class ControllerRole {
   }
 }
 
-function startControllerWork(parts: ControllerRoleParts, reconciler: Reconciler, work: Undo): void {
+function startControllerWork(
+  parts: ControllerRoleParts,
+  reconciler: Reconciler,
+  work: AsyncDisposableStack,
+): void {
   parts.data.change.start(work);
-  work.add(parts.disconnectNodes);
+  work.defer(parts.disconnectNodes);
   const run = (signal: AbortSignal) => reconciler.step(signal);
   const { clock, log } = parts.core;
   repeatPoll({ clock, log, name: 'forming the ring', everyMs: 500, run }, work);

@@ -1,5 +1,5 @@
 /** Starts and stops the control plane and the controller's work as this member's term changes. */
-import { Failure, Gate, Undo } from '#common';
+import { Failure, Gate } from '#common';
 import { decodeMap, encodeMap } from '../../cluster-map.ts';
 import { type ClusterRecord, withoutMembers } from '../../record/cluster-record.ts';
 import { notTheController, type Position, requireQuorum } from '../../record/replicated-record.ts';
@@ -11,7 +11,7 @@ export interface LeadershipParts {
   readonly core: MemberCore;
   readonly process: ControlPlaneProcess;
   /** Starts the work that only the controller does. */
-  startWork(opened: Undo): void;
+  startWork(opened: AsyncDisposableStack): void;
   /** Ends the connections that other members have to the control plane. */
   cutRelays(): void;
 }
@@ -26,7 +26,7 @@ export class MemberLeadership implements Leadership {
   private readonly turns = new Gate({ name: 'leadership', inFlightMax: 1, waitingMax: 100 });
   private readonly ready = Promise.withResolvers<void>();
   /** Set while this member acts as the controller. */
-  private work: Undo | undefined;
+  private work: AsyncDisposableStack | undefined;
   private election: Election | undefined;
   private hasResigned = false;
 
@@ -155,7 +155,7 @@ export class MemberLeadership implements Leadership {
   ): Promise<void> {
     const { core, process } = this.parts;
     const { record, identity, mesh } = core;
-    const work = new Undo();
+    const work = new AsyncDisposableStack();
     try {
       const completed = identity.replica.lead(position);
       for (const peer of mesh.others.values()) void peer.sendHeartbeat();
@@ -168,7 +168,7 @@ export class MemberLeadership implements Leadership {
       this.hasResigned ||= prepare !== undefined;
       record.resign();
       identity.replica.follow();
-      await work.run();
+      await work.disposeAsync();
       throw error;
     }
     this.work = work;
@@ -181,7 +181,7 @@ export class MemberLeadership implements Leadership {
     this.work = undefined;
     await this.stopProcess(how);
     this.parts.core.identity.replica.follow();
-    await work?.run();
+    await work?.disposeAsync();
   }
 
   private async stopProcess(how: 'orderly' | 'kill'): Promise<void> {

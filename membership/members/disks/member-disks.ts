@@ -1,6 +1,6 @@
 /** Compares this member's disks with the cluster record, and keeps a copy of that on each. */
 
-import { Failure, KeyedLocks, type Random, repeatPoll, type Undo } from '#common';
+import { Failure, KeyedLocks, type Random, repeatPoll } from '#common';
 import { isHung } from '#common/system/unless-hung';
 import { findDisk } from '../../disks/disk-identity.ts';
 import { deleteMountRecord } from '../../disks/expected-mounts.ts';
@@ -37,7 +37,7 @@ export class MemberDisks {
     this.copies = new RecordCopies({ ...parts, log: parts.core.log });
   }
 
-  start(opened: Undo): void {
+  start(opened: AsyncDisposableStack): void {
     const { clock, log } = this.parts.core;
     const run = () => this.review();
     repeatPoll({ clock, log, name: 'recording of disks', everyMs: 1_000, run }, opened);

@@ -38,7 +38,7 @@ export const cacheRole: MemberRole<CachingMember> = async ({ peers, objects, con
     const sent = await Promise.all(peers.list().map(({ name }) => sendTo(name, invalidation)));
     return sent.every(Boolean);
   });
-  opened.add(() => invalidations.sendWith(undefined));
+  opened.defer(() => invalidations.sendWith(undefined));
   quotas.askPeersWith((key) => {
     const ask = async (member: string) => {
       try {
@@ -53,5 +53,5 @@ export const cacheRole: MemberRole<CachingMember> = async ({ peers, objects, con
       .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
     return new Map(others.map(({ name }) => [name, ask(name)]));
   });
-  opened.add(() => quotas.askPeersWith(undefined));
+  opened.defer(() => quotas.askPeersWith(undefined));
 };

@@ -1,6 +1,6 @@
 /** What the control plane does with targets: the operator's commands, and the audit log. */
 
-import { assert, createMetrics, inParallel, type Undo } from '#common';
+import { assert, createMetrics, inParallel } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import { auditAccount } from './queue-entry.ts';
 import { QueueWorker, type QueueWorkerOptions } from './queue-worker.ts';
@@ -16,13 +16,16 @@ type Parts = TargetParts & Pick<QueueWorkerOptions, 'objects' | 'settings'>;
 const refreshMs = 60_000;
 const writesInFlightMax = 16;
 
-export function targetCalls(parts: Parts & { readonly secret: MasterSecret }, opened: Undo) {
+export function targetCalls(
+  parts: Parts & { readonly secret: MasterSecret },
+  opened: AsyncDisposableStack,
+) {
   const { targets, targetAdmin: admin } = openTargets({ ...parts, refreshMs });
   assert(admin !== undefined, 'the cluster secret opens the stored targets');
   // The S3 listener's main thread reports these queues, and adopts them after a crash.
   const options = { ...parts, targets, metrics: createMetrics(), isMainThread: false };
   let worker: QueueWorker | undefined;
-  opened.add(() => worker?.close());
+  opened.defer(() => worker?.close());
   return {
     list: () => admin.list(),
     compare: (name: string, change: TargetChange) => admin.compare(name, change),

@@ -3,15 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  type Clock,
-  Failure,
-  silentLogger,
-  systemClock,
-  systemNet,
-  systemRandom,
-  Undo,
-} from '#common';
+import { type Clock, Failure, silentLogger, systemClock, systemNet, systemRandom } from '#common';
 import { withCode, withMessage } from '#common/testing/failures';
 import { type CertificateAndKey, createCa } from '#wire';
 import { Bandwidth } from './bandwidth.ts';
@@ -21,7 +13,7 @@ import { tlsTransport } from './tls-transport.ts';
 import { behindGate } from './transport.ts';
 
 const transport = tlsTransport({ clock: systemClock, net: systemNet, log: silentLogger });
-const opened = new Undo();
+const opened = new AsyncDisposableStack();
 const newKey = () => createCa({ cluster: 'test', clock: systemClock, random: systemRandom });
 const fingerprintOf = ({ certificate }: CertificateAndKey) =>
   new X509Certificate(certificate).fingerprint256;
@@ -66,8 +58,8 @@ beforeAll(async () => {
         .pipe(to);
   });
   await once(relay.listen(0, '127.0.0.1'), 'listening');
-  opened.add(() => void relay.close());
-  opened.add(() => listener.close());
+  opened.defer(() => void relay.close());
+  opened.defer(() => listener.close());
   const address = `127.0.0.1:${(relay.address() as net.AddressInfo).port}`;
   options = {
     transport,
@@ -78,7 +70,7 @@ beforeAll(async () => {
     bandwidth: new Bandwidth(systemClock),
   };
 });
-afterAll(() => opened.run());
+afterAll(() => opened.disposeAsync());
 
 test('calls carry buffers and failures, and add less than 1 % to their payload', async () => {
   const connection = await Connection.dial(options);

@@ -1,5 +1,5 @@
 /** The calls of `pileus target`, and the job that sends the audit log to the targets. */
-import { type Undo, unlessLate } from '#common';
+import { unlessLate } from '#common';
 import { auditView } from '#core/control';
 import type { Handlers } from '#core/control/calls/call-table';
 import { startAuditForwarding } from '#core/journal';
@@ -16,7 +16,7 @@ const stopMs = 3_000;
 export function openTargetCalls(
   { state, audit, identity, targets }: Parts,
   { clock, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Handlers<'target-'> {
   const forwarding = startAuditForwarding({
     ...{ state, audit, clock, log },
@@ -28,7 +28,7 @@ export function openTargetCalls(
       ),
   });
   // The log keeps what a step that hangs on the storage has not passed on.
-  opened.add(() => unlessLate(clock, stopMs, forwarding.stop()));
+  opened.defer(() => unlessLate(clock, stopMs, forwarding.stop()));
   return {
     'target-list': () => targets.list(),
     'target-compare': ({ name, ...change }) => targets.compare(name, change),

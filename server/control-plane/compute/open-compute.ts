@@ -3,7 +3,6 @@
 import { networkInterfaces } from 'node:os';
 import type { Images } from '#cloud/image';
 import type { Networks } from '#cloud/network';
-import type { Undo } from '#common';
 import {
   type Compute,
   type ComputeHost,
@@ -45,7 +44,7 @@ export interface ComputeParts
 export async function openCompute(
   parts: ComputeParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Compute & { readonly localGuests: readonly GuestShutdowns[] }> {
   const { state, operations, quotas, identity, gateway, networks } = parts;
   const { settings, random } = context;
@@ -53,7 +52,7 @@ export async function openCompute(
   const localGuests: GuestShutdowns[] = [];
   for (const [at, name] of parts.localHosts.entries()) {
     const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);
-    opened.add(() => hypervisor.close());
+    opened.defer(() => hypervisor.close());
     const shutdowns = new GuestShutdowns(hypervisor, context.clock);
     localGuests.push(shutdowns);
     // Compute and networking use the same host names.
@@ -94,7 +93,7 @@ export async function openCompute(
     standings: identity,
     projects: { exists: (id) => identity.hasProject(id), isAdmin: identity.isAdmin },
   });
-  opened.add(() => compute.close());
+  opened.defer(() => compute.close());
   networks.functions.placeWithin(compute.freeMemoryMib);
   return { ...compute, localGuests };
 }

@@ -2,7 +2,7 @@
 
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
 import { guestWorkflow } from '#cloud/image/guest-image';
-import { Failure, type Undo } from '#common';
+import { Failure } from '#common';
 import { ensureFeature } from '#common/system/packages';
 import { withoutHoles } from '#common/system/sparse';
 import { authenticatorFor, type Identity } from '#core/identity';
@@ -33,7 +33,7 @@ export interface ImagesParts
 export async function openImages(
   parts: ImagesParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Images> {
   const { settings, random } = context;
   const { state, operations, quotas, events } = parts;
@@ -62,7 +62,7 @@ export async function openImages(
     holder: `${context.clusterId}/${context.name}`,
     authenticate: authenticatorFor(parts.identity, 'image'),
   });
-  opened.add(() => images.close());
+  opened.defer(() => images.close());
   operations.add([
     guestWorkflow(images.local, () => parts.identity.projectId('admin')),
     hostPackagesWorkflow(context.log),

@@ -4,7 +4,7 @@ import { type AlarmMeasures, type Alarms, type CallAction, createAlarms } from '
 import { postToAllowedHost } from '#cloud/image';
 import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
-import { Failure, isFailure, messageOf, type Undo } from '#common';
+import { Failure, isFailure, messageOf } from '#common';
 import { isTransientStatus } from '#common/http/retry-after';
 import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { SignalHandler } from '#compute-hooks';
@@ -21,7 +21,11 @@ export interface AlarmParts
   readonly readings: Measures;
 }
 
-export function openAlarms(parts: AlarmParts, context: ServerContext, opened: Undo): Alarms {
+export function openAlarms(
+  parts: AlarmParts,
+  context: ServerContext,
+  opened: AsyncDisposableStack,
+): Alarms {
   const { state, operations, quotas, events, identity, readings } = parts;
   const alarms = createAlarms({
     state,
@@ -37,7 +41,7 @@ export function openAlarms(parts: AlarmParts, context: ServerContext, opened: Un
     log: context.log.child({ room: 'alarm' }),
     authenticate: authenticatorFor(identity, 'alarming'),
   });
-  opened.add(() => alarms.close());
+  opened.defer(() => alarms.close());
   return alarms;
 }
 

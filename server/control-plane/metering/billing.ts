@@ -8,7 +8,7 @@ import {
   invalidPriceBooks,
 } from '#cloud/billing';
 import type { HourlyPrice } from '#cloud/orchestration';
-import { type SuspectDocumentSource, startJob, threadPool, type Undo } from '#common';
+import { type SuspectDocumentSource, startJob, threadPool } from '#common';
 import { serverNames } from '#compute-hooks';
 import type { MountableService } from '#core/api';
 import { authenticatorFor } from '#core/identity';
@@ -27,7 +27,7 @@ export interface Billing {
 export function openBilling(
   { state, events, identity, audit }: Pick<ControlCore, 'state' | 'events' | 'identity' | 'audit'>,
   { log, random, clock }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Billing {
   const common = { clock, log: log.child({ room: 'billing' }) };
   const core = new BillingCore({
@@ -44,7 +44,7 @@ export function openBilling(
   });
   const options = { ...common, restRatio: 1, idleMs: budgetCheckEveryMs };
   const watch = startJob(budgetWatch(core), options);
-  opened.add(() => watch.stop());
+  opened.defer(() => watch.stop());
   return {
     service: billingService(core, authenticatorFor(identity, 'rating')),
     hourlyPrice: (ids) => hourlyPrice(core, ids),

@@ -1,7 +1,7 @@
 /** Opens the metering service, whose measures are stored in the cluster's rows. */
 
 import { createMetering, type Metering, type Monitor, tokensByCredential } from '#cloud/metering';
-import { threadPool, type Undo } from '#common';
+import { threadPool } from '#common';
 import type { OutgoingGate } from '#common/outgoing-gate';
 import type { RequestLine } from '#core/api';
 import { authenticatorFor, type Identity } from '#core/identity';
@@ -16,7 +16,11 @@ export interface MeteringParts
   readonly outgoing: OutgoingGate;
 }
 
-export function openMetering(parts: MeteringParts, context: ServerContext, opened: Undo): Metering {
+export function openMetering(
+  parts: MeteringParts,
+  context: ServerContext,
+  opened: AsyncDisposableStack,
+): Metering {
   const { state, quotas, identity, tables, askFor } = parts;
   const tokenFor = tokensByCredential(askFor);
   const authenticate = authenticatorOf(identity);
@@ -37,7 +41,7 @@ export function openMetering(parts: MeteringParts, context: ServerContext, opene
       return token === undefined ? undefined : await authenticate(token, line);
     },
   });
-  opened.add(() => metering.close());
+  opened.defer(() => metering.close());
   return metering;
 }
 

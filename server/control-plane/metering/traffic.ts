@@ -3,7 +3,7 @@
  * orderly stop writes everything; after a kill the unwritten traffic is not billed.
  */
 
-import { type Clock, isFailure, type Logger, startJob, type Undo } from '#common';
+import { type Clock, isFailure, type Logger, startJob } from '#common';
 import { BucketTraffic } from '#core/dashboard/history/bucket-traffic';
 import type { State } from '#core/state';
 import { addUsage, type CountedUse } from '#core/usage';
@@ -44,7 +44,7 @@ export class ObjectTraffic {
   }
 
   /** The last write is at the close, so it includes components that were opened later. */
-  follow(opened: Undo): void {
+  follow(opened: AsyncDisposableStack): void {
     const { clock, log } = this.parts;
     let isFirst = true;
     const job = startJob(
@@ -58,7 +58,7 @@ export class ObjectTraffic {
       },
       { clock, log, restRatio: 1, idleMs: writeEveryMs },
     );
-    opened.add(async () => {
+    opened.defer(async () => {
       await job.stop();
       await this.write();
     });

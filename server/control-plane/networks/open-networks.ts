@@ -6,7 +6,6 @@ import { linkNamespaces } from '#cloud/network/machine/link-namespaces';
 import { claimRange } from '#cloud/network/machine/range-claims';
 import { findNetworkObstacle, prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { guestResolvers } from '#cloud/network/machine/resolvers';
-import type { Undo } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { EnrolledHosts } from '#compute-hooks';
 import { authenticatorFor, type Identity } from '#core/identity';
@@ -36,7 +35,7 @@ export interface NetworkParts extends Pick<ControlCore, 'state' | 'quotas' | 'ev
 export async function openNetworks(
   parts: NetworkParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Networks> {
   const { state, quotas, events, memberHosts } = parts;
   const settings = context.settings.network;
@@ -57,7 +56,7 @@ export async function openNetworks(
     log: context.log.child({ room: 'network' }),
     emit: (transaction, event) => events.emit(transaction, event),
   });
-  opened.add(() => networks.close());
+  opened.defer(() => networks.close());
   meterNetworks(networks, context.metrics);
   const admin = await parts.identity.projectId('admin');
   if (settings.externalNetwork && admin !== undefined) {
@@ -112,7 +111,7 @@ async function connect(
   networks: Networks,
   { folder, members, baseAddress: { portBase } }: NetworkParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const tag = clusterTag(context.clusterId);
   const root = folder.path('run', 'net');

@@ -1,6 +1,6 @@
 /** Stores identity's revocations on the devices, and replays them after a restore. */
 import { Type } from 'typebox';
-import { isFailure, type Logger, startJob, type Undo, unlessLate } from '#common';
+import { isFailure, type Logger, startJob, unlessLate } from '#common';
 import type { Identity, RevocationLog } from '#core/identity';
 import { repairEvent } from '#core/recovery/recovery';
 import type { Rows } from '#quorum';
@@ -31,7 +31,7 @@ export async function followRevocations(
   { identity, operations: { restore }, state, events }: ControlCore,
   revocations: RevocationLog,
   { clock, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   let replayedUs: number | undefined;
   const work = async (): Promise<void> => {
@@ -62,7 +62,7 @@ export async function followRevocations(
     { clock, log, restRatio: 0, idleMs: checkEveryMs, isPoll: true },
   );
   const stop = identity.onRevoked(job.wake);
-  opened.add(async () => {
+  opened.defer(async () => {
     stop();
     await job.stop();
     await unlessStorageFails(work(), log);

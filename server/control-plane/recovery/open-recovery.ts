@@ -1,6 +1,6 @@
 /** Detects a restored database at the start, makes safe repairs, and advances the generation. */
 
-import { type BackgroundWork, isFailure, noteActivity, startJob, type Undo } from '#common';
+import { type BackgroundWork, isFailure, noteActivity, startJob } from '#common';
 import { unlessMissing } from '#core/operations';
 import { AwaitedVolumes } from '#core/recovery/awaited-volumes';
 import { Generation } from '#core/recovery/generation';
@@ -33,7 +33,7 @@ const startWaitMs = 20_000;
 export async function openRecovery(
   parts: OpenRecoveryParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Recovery> {
   const { tables } = parts;
   const { restore } = parts.operations;
@@ -74,7 +74,7 @@ export async function openRecovery(
   const fromDisks = fromDisksMarkerPath(parts.folder);
   let isFromDisks = parts.folder.files.existsSync(fromDisks);
   let areNamesStored = false;
-  opened.add(
+  opened.defer(
     parts.identity.onRevoked(() => {
       areNamesStored = false;
     }),
@@ -133,7 +133,7 @@ export async function openRecovery(
     { name: 'database-generation', step },
     { clock: context.clock, log, restRatio: 1, idleMs: checkEveryMs, isPoll: true },
   );
-  opened.add(async () => {
+  opened.defer(async () => {
     await job.stop();
     try {
       if (!restore.isChecked) return;
@@ -156,6 +156,6 @@ export async function openRecovery(
     idleMs: copiesEveryMs,
     isPoll: true,
   });
-  opened.add(() => copying.stop());
+  opened.defer(() => copying.stop());
   return recovery;
 }

@@ -66,7 +66,7 @@ export const open: OpenService<'baremetal'> = async ({
     startWork: async () => {
       const idleMs = settings.baremetal.syncSeconds * 1_000;
       const job = startJob(bareMetal.sync, { clock: context.clock, log, restRatio: 1, idleMs });
-      opened.add(() => job.stop());
+      opened.defer(() => job.stop());
     },
   };
 };

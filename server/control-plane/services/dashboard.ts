@@ -36,7 +36,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
             live,
           },
         );
-        opened.add(() => dashboard.close());
+        opened.defer(() => dashboard.close());
       },
     },
   };

@@ -29,7 +29,7 @@ export const open: OpenService<'host-sessions'> = async (parts) => {
     compute: () => services.get('compute'),
     space,
   });
-  opened.add(() => sessions.close());
+  opened.defer(() => sessions.close());
   const { tunnelRange, tunnelNic } = settings.network;
   const compute = services.find('compute');
   return {

@@ -18,6 +18,6 @@ export const open: OpenService<'load-balancer'> = async ({ core, services, conte
     log: context.log.child({ room: 'balancer' }),
     authenticate: authenticatorFor(identity, 'load-balancer'),
   });
-  opened.add(() => balancers.close());
+  opened.defer(() => balancers.close());
   return { provides: undefined, apis: { '/load-balancer': balancers.service } };
 };

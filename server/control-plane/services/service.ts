@@ -5,7 +5,7 @@ import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
 import type { ExternalTrafficMeter, Networks } from '#cloud/network';
 import type { Orchestration } from '#cloud/orchestration';
-import type { SuspectDocumentSource, Undo } from '#common';
+import type { SuspectDocumentSource } from '#common';
 import type { MasterKeys } from '#common/crypto/master-keys';
 import type { Compute, EnrolledHosts, ServerDisks } from '#compute-hooks';
 import type { MountableService, RawHandler, UpgradeHandler } from '#core/api';
@@ -69,7 +69,7 @@ export interface ServiceParts extends ControlPlaneParts {
   readonly revocations: RevocationLog;
   readonly context: ServerContext;
   readonly services: OtherServices;
-  readonly opened: Undo;
+  readonly opened: AsyncDisposableStack;
 }
 
 export interface OpenedService<Name extends ServiceName> {
@@ -84,8 +84,8 @@ export interface OpenedService<Name extends ServiceName> {
   status?(): Promise<Partial<ControlStatus>>;
   /** Opens its own port: before operations continue and the API listens, or after that. */
   readonly listen?: {
-    readonly beforeApi?: (opened: Undo) => Promise<void>;
-    readonly afterApi?: (opened: Undo, api: ApiServer) => Promise<void>;
+    readonly beforeApi?: (opened: AsyncDisposableStack) => Promise<void>;
+    readonly afterApi?: (opened: AsyncDisposableStack, api: ApiServer) => Promise<void>;
   };
   /** Called when the API listens. */
   startWork?(): Promise<void>;

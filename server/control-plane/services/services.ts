@@ -5,7 +5,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { isFailure, messageOf, Undo } from '#common';
+import { isFailure, messageOf } from '#common';
 import type { UnavailableService } from '#core/api';
 import type { ApiServer } from '#core/identity';
 import type { CloudServiceStatus } from '#membership/status/cloud-status';
@@ -40,12 +40,12 @@ const imageVersions = (url: string) => [
 
 export class Services implements OtherServices {
   private readonly parts: Omit<ServiceParts, 'opened'>;
-  private readonly opened: Undo;
+  private readonly opened: AsyncDisposableStack;
   private readonly running = new Map<ServiceName, OpenedService<ServiceName>>();
   private readonly outages = new Map<ServiceName, Outage>();
   private readonly workFaults: string[] = [];
 
-  constructor(parts: Omit<ServiceParts, 'services' | 'opened'>, opened: Undo) {
+  constructor(parts: Omit<ServiceParts, 'services' | 'opened'>, opened: AsyncDisposableStack) {
     this.parts = { ...parts, services: this };
     this.opened = opened;
     for (const name of serviceNames)
@@ -63,7 +63,7 @@ export class Services implements OtherServices {
     }
   }
 
-  private async openOne(name: ServiceName, own: Undo): Promise<void> {
+  private async openOne(name: ServiceName, own: AsyncDisposableStack): Promise<void> {
     const { operations, policies } = this.parts.core;
     const entry = serviceTable[name];
     const before = operations.workflowNames();
@@ -93,10 +93,13 @@ export class Services implements OtherServices {
     }
   }
 
-  private async attempt(name: ServiceName, step: (own: Undo) => Promise<void>): Promise<void> {
+  private async attempt(
+    name: ServiceName,
+    step: (own: AsyncDisposableStack) => Promise<void>,
+  ): Promise<void> {
     const { log } = this.parts.context;
-    const own = new Undo();
-    this.opened.add(() => own.run());
+    const own = new AsyncDisposableStack();
+    this.opened.use(own);
     try {
       await step(own);
     } catch (error) {
@@ -104,7 +107,7 @@ export class Services implements OtherServices {
       this.running.delete(name);
       this.outages.set(name, outage);
       log.error({ err: error, service: name }, outageText(outage));
-      await own.run().catch((closing: unknown) => {
+      await own.disposeAsync().catch((closing: unknown) => {
         log.error({ err: closing, service: name }, 'a failed service could not be closed');
       });
     }

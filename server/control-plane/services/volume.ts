@@ -1,6 +1,6 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 
-import { startJob, type Undo, unlessLate } from '#common';
+import { startJob, unlessLate } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
 import type { ScratchSpace } from '#core/disk-files';
 import { beginUsage } from '#core/usage';
@@ -59,7 +59,7 @@ export const open: OpenService<'volume'> = async (parts) => {
     },
     context,
   );
-  parts.opened.add(() => blockStorage.close());
+  parts.opened.defer(() => blockStorage.close());
   await runOneTimeSteps('volume', blockStorage, context, parts.opened);
   blockStorage.onGrown(async (volumeId, sizeGib) => {
     if (await services.find('host-registry')?.disks.hasVolume(volumeId))
@@ -130,7 +130,7 @@ const adoptionWaitMs = 10_000;
 async function startAdoption(
   records: OperatorVolumes,
   { core, context }: ServiceParts,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<void> {
   const tried = Promise.withResolvers<void>();
   let isDone = false;
@@ -151,7 +151,7 @@ async function startAdoption(
       isPaused: () => !core.operations.restore.isChecked,
     },
   );
-  opened.add(() => job.stop());
+  opened.defer(() => job.stop());
   if (core.operations.restore.isChecked)
     await unlessLate(context.clock, adoptionWaitMs, tried.promise);
 }

@@ -7,7 +7,7 @@ import {
   type LoadHistory,
   type Orchestration,
 } from '#cloud/orchestration';
-import { startJob, threadPool, tryParseJson, type Undo } from '#common';
+import { startJob, threadPool, tryParseJson } from '#common';
 import type { InProcessCall, RawHandler } from '#core/api';
 import { authenticatorFor, regionId } from '#core/identity';
 import type { Endpoints } from '#membership/endpoints';
@@ -32,7 +32,7 @@ export function openStacks(
   parts: Parts,
   context: ServerContext,
   endpoints: Endpoints,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Orchestration {
   const { state, operations, identity, sealer, ask, objects, billing, readings } = parts;
   const log = context.log.child({ room: 'orchestration' });
@@ -56,7 +56,7 @@ export function openStacks(
   });
   const options = { clock: context.clock, log, restRatio: 1, idleMs: schedulesEveryMs };
   const schedules = startJob(orchestration.schedules, options);
-  opened.add(() => schedules.stop());
+  opened.defer(() => schedules.stop());
   return orchestration;
 }
 

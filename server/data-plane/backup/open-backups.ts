@@ -1,6 +1,6 @@
 /** Opens the backups of the whole cloud, and continues a restore. */
 
-import { type StepOutcome, startJob, type Undo } from '#common';
+import { type StepOutcome, startJob } from '#common';
 import { passGate } from '#common/outgoing-gate';
 import { onceSuccessful } from '#common/work/once-successful';
 import { restoringFile } from '#membership/folder/restore-marker';
@@ -23,7 +23,7 @@ export interface Backups {
   /** For one round of repairs. Undefined unless the cloud has a target. */
   findCopies(): Promise<ReturnType<typeof backupCopies> | undefined>;
   /** A backup reads the control plane through the control socket, which must be open. */
-  start(opened: Undo): void;
+  start(opened: AsyncDisposableStack): void;
 }
 
 const pollMs = 60_000;
@@ -32,14 +32,14 @@ const pollMs = 60_000;
 export async function openBackups(
   plane: BackupPlane,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Backups> {
   const { clock, log } = context;
   const { folder } = plane;
   const records = backupRecords(plane.objects.records, plane.masterKeys, context.random);
   const outgoing = outgoingGateOf(folder);
   const closing = new AbortController();
-  opened.add(() => closing.abort());
+  opened.defer(() => closing.abort());
   let job: BackupJob | undefined;
   let waitedMs = () => 0;
   const load = onceSuccessful(async () => {
@@ -88,7 +88,7 @@ export async function openBackups(
         { clock, log, isPaused, restRatio: 1, idleMs: pollMs, isPoll: true },
       );
       wake = running.wake;
-      started.add(() => {
+      started.defer(() => {
         closing.abort();
         return running.stop();
       });

@@ -1,6 +1,6 @@
 /** Copies the settings that are stored on the devices into a backup, and back after a restore. */
 
-import { type Disk, startJob, type Undo } from '#common';
+import { type Disk, startJob } from '#common';
 import { LineEncoder, readLineFile } from '#common/work/line-file';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -32,7 +32,7 @@ export async function importStoredSettings(
 export function openStoredSettings(
   parts: BackupParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Handlers<'settings-export'> {
   const { folder, objects, verifier } = parts;
   const { clock, log } = context;
@@ -40,7 +40,7 @@ export function openStoredSettings(
     const step = () => importStoredSettings(parts, context).then(() => 'idle' as const);
     const name = 'restore of bucket and IAM settings';
     const job = startJob({ name, step }, { clock, log, restRatio: 0, idleMs: 86_400_000 });
-    opened.add(() => job.stop());
+    opened.defer(() => job.stop());
   }
   return {
     'settings-export': async ({ path }) => {

@@ -7,7 +7,6 @@ import {
   type Logger,
   type Metrics,
   startJob,
-  type Undo,
 } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { ObjectService } from '#objects';
@@ -87,7 +86,7 @@ export function yieldingToClients(
 export function startContainerWork(
   { shards, replication }: Pick<ObjectService, 'shards' | 'replication'>,
   parts: { readonly clock: Clock; readonly log: Logger; readonly metrics: Metrics },
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   meterReplication(replication, parts);
   const registers = [parts.metrics];
@@ -114,5 +113,5 @@ export function startContainerWork(
     idleMs,
     isPoll: true,
   });
-  opened.add(() => job.stop());
+  opened.defer(() => job.stop());
 }

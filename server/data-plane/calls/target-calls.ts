@@ -1,6 +1,5 @@
 /** The targets of events, for the control plane. */
 
-import type { Undo } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { admitsOnly, storedTargetsRelease } from '#membership/map-release';
@@ -17,7 +16,7 @@ interface Parts extends Omit<ApiParts, 'workers'> {
 export function openTargetCalls(
   { folder, membership, masterKeys: secret, objects }: Parts,
   { settings, clock, random, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): TargetCalls {
   const allReadStoredTargets = () => admitsOnly(membership.map, storedTargetsRelease);
   const parts = { objects, secret, clock, random, log, allReadStoredTargets };

@@ -1,5 +1,5 @@
 /** The calls and the background work of the master key and the data keys. */
-import { isFailure, type StepOutcome, startJob, type Undo } from '#common';
+import { isFailure, type StepOutcome, startJob } from '#common';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ControlCalls } from '../../interfaces/plane-interfaces.ts';
 import type { ServerContext } from '../../process/context.ts';
@@ -16,7 +16,7 @@ const pollMs = { master: 2_000, data: 60_000 };
 export async function openKeys(
   parts: ReplacementParts & RetirementParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Keys> {
   const { clock, log, random } = context;
   const { folder, masterKeys, membership } = parts;
@@ -53,7 +53,7 @@ export async function openKeys(
   };
   const start = (name: string, step: () => Promise<StepOutcome>, idleMs: number) => {
     const job = startJob({ name, step }, { clock, log, restRatio: 1, idleMs, isPoll: true });
-    opened.add(() => job.stop());
+    opened.defer(() => job.stop());
     return job;
   };
   const resealing = start('replacement of the master key', resealStep, pollMs.master);

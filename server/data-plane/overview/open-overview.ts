@@ -1,6 +1,6 @@
 /** The data plane's part of the dashboard overview: metrics history and forecasts. */
 
-import { Counter, type Metrics, noteActivity, startJob, type Undo } from '#common';
+import { Counter, type Metrics, noteActivity, startJob } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import { readCounters } from '#core/dashboard/history/counters';
 import { spans } from '#core/dashboard/history/history';
@@ -46,7 +46,7 @@ export interface Overview {
 export async function openOverview(
   parts: OverviewParts,
   { clock, metrics, random, log, settings, machine }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Overview> {
   const { folder, membership, traffic } = parts;
   new Counter({
@@ -77,7 +77,7 @@ export async function openOverview(
     { name: 'metrics history', step: () => recorder.sample().then(() => 'idle') },
     { clock, log, restRatio: 0, idleMs: spans.minutes.stepS * 1_000, isPoll: true },
   );
-  opened.add(() => job.stop().then(() => recorder.save()));
+  opened.defer(() => job.stop().then(() => recorder.save()));
   const limits = {
     partitionsMax: settings.cloud.waveMovesMax,
     bytesPerSecond: expectedBytesPerSecond(settings.replicator),

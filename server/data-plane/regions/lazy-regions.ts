@@ -1,7 +1,7 @@
 /** Loads the code for joined regions only when a region record exists or a command creates one. */
 
 import { Type } from 'typebox';
-import { Failure, isFailure, pollAfter, type Timer, Undo, unlessLate } from '#common';
+import { Failure, isFailure, pollAfter, type Timer, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '#core/control/calls/call-table';
 import { ControlRecords } from '#quorum/control-records';
@@ -35,12 +35,12 @@ const pollMs = 2_000;
 /** Startup waits at most this long for the ring. */
 const startMsMax = 3_000;
 
-export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions {
+export function lazyRegions(parts: LazyRegionsParts, opened: AsyncDisposableStack): LazyRegions {
   const { clock } = parts.context;
   const isSupported = parts.supervisor !== undefined;
   // Another member may create the record.
   const hasOtherMembers = () => parts.membership.map.nodes.length > 0;
-  const roles = new Undo();
+  const roles = new AsyncDisposableStack();
   let regions: OpenedRegions | undefined;
   let timer: Timer | undefined;
   let isKnownAbsent = false;
@@ -65,17 +65,17 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
   const poll = async (): Promise<void> => {
     await find().catch((error: unknown) => {
       // `status` already reports a ring without quorum.
-      const level = isFailure(error, 'unreachable') ? 'debug' : 'error';
+      const level = isClosed || isFailure(error, 'unreachable') ? 'debug' : 'error';
       parts.context.log[level]({ err: error }, 'cannot open the joined regions; retrying');
     });
     if (regions === undefined && !isClosed)
       timer = pollAfter(parts.context, pollMs, () => void poll());
   };
-  opened.add(async () => {
+  opened.defer(async () => {
     isClosed = true;
     timer?.cancel();
     await regions?.disconnect();
-    await roles.run();
+    await roles.disposeAsync();
   });
   return {
     calls: {

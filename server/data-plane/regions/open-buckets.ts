@@ -1,5 +1,4 @@
 /** Runs asynchronous buckets over the link between regions. */
-import type { Undo } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { BucketCalls, RegionLink } from '#replicator/regions/buckets/bucket-calls';
@@ -13,7 +12,7 @@ const service = 'buckets';
 /** Called on every member before it serves peers: at startup, or at the region's first join. */
 export async function openBuckets(
   { regions, objects, verifier, control, context }: RegionContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<AsyncBuckets> {
   const link: RegionLink = {
     self: () => regions.self,
@@ -35,7 +34,7 @@ export async function openBuckets(
     void buckets.update(regions.isSender());
     void share(true);
   });
-  opened.add(async () => {
+  opened.defer(async () => {
     unfollow();
     await Promise.all([buckets.close(), share(false)]);
   });

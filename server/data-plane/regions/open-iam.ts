@@ -1,5 +1,4 @@
 /** Shares S3's IAM over the link between regions. */
-import type { Undo } from '#common';
 import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
 import { type IamCalls, SharedIam } from '#proxy/s3/iam/regions/shared-iam';
 import type { Objects } from '../objects.ts';
@@ -16,7 +15,7 @@ const resource = 's3';
 export function openIam(
   parts: RegionContext & IamParts,
   identityHome: () => string | undefined,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   const { regions, members, membership, context } = parts;
   const { clock, random, log } = context;
@@ -41,7 +40,7 @@ export function openIam(
       log.warn({ err: error }, 'cannot follow the regions for IAM; retrying');
     });
   });
-  opened.add(() => {
+  opened.defer(() => {
     unfollow();
     return iam.close();
   });

@@ -1,7 +1,7 @@
 /** Connects the link between regions to this data plane's storage, network and control plane. */
 
 import { hostname, networkInterfaces } from 'node:os';
-import { renderAddress, type Undo } from '#common';
+import { renderAddress } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import { outgoingGateOf } from '#membership/folder/restored-copy';
 import { addressOf, type BaseAddress, isWildcard } from '#membership/ports';
@@ -53,7 +53,10 @@ export interface OpenedRegions {
   disconnect(): Promise<void>;
 }
 
-export async function openRegions(parts: RegionParts, opened: Undo): Promise<OpenedRegions> {
+export async function openRegions(
+  parts: RegionParts,
+  opened: AsyncDisposableStack,
+): Promise<OpenedRegions> {
   const { cluster, masterKeys, context, control, folder, baseAddress, endpoints } = parts;
   const { clock, random, log, metrics } = context;
   const address = advertisedAddress(parts);

@@ -1,6 +1,6 @@
 /** Starts the jobs that release what has expired in volumes. One member runs them for all. */
 import type { VolumesOfGateway } from '#block-gateway';
-import { startJob, type Undo } from '#common';
+import { startJob } from '#common';
 import type { ServerContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
 import type { DataPlaneParts } from '../parts.ts';
@@ -10,11 +10,11 @@ export function startVolumeExpiry(
   { expiry }: VolumesOfGateway,
   { folder, isPaused, projectIds }: DataPlaneParts & Storage & Objects,
   { clock, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   const timer = startJob(expiry.work(), { clock, log, isPaused, restRatio: 3, idleMs: 60_000 });
-  opened.add(() => timer.stop());
-  opened.add(expiry.onRelease(timer.wake));
+  opened.defer(() => timer.stop());
+  opened.defer(expiry.onRelease(timer.wake));
   const review = startJob(expiry.reviewWork(projectIds), {
     clock,
     log,
@@ -23,5 +23,5 @@ export function startVolumeExpiry(
     restRatio: 20,
     idleMs: 86_400_000,
   });
-  opened.add(() => review.stop());
+  opened.defer(() => review.stop());
 }

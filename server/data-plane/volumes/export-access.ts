@@ -1,6 +1,6 @@
 /** Lets the gateway ask whether a volume export may be used: by its project, and by its chain. */
 import type { VolumeExportsOptions } from '#block-gateway';
-import { isFailure, pollAfter, type Timer, type Undo } from '#common';
+import { isFailure, pollAfter, type Timer } from '#common';
 import { parseRecord } from '#common/credential-record';
 import { checkChain, keepsRights } from '#common/credentials';
 import { decideExport } from '#proxy';
@@ -15,7 +15,7 @@ const expiryCheckMs = 30_000;
 export function exportAccess(
   { authenticator, wasProjectOpen, findKnownHolder }: Directory,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): NonNullable<VolumeExportsOptions['projects']> {
   const { log, clock } = context;
   const directory = { ...authenticator, isProjectOpen: wasProjectOpen };
@@ -61,7 +61,7 @@ export function exportAccess(
         });
       let timer = poll();
       const stop = authenticator.onRevoked(check);
-      opened.add(async () => {
+      opened.defer(async () => {
         stop();
         timer.cancel();
       });

@@ -11,7 +11,7 @@ import {
   volumeExports,
 } from '#block-gateway';
 import { Iscsi } from '#block-gateway/iscsi/iscsi';
-import { randomHex, type Undo } from '#common';
+import { randomHex } from '#common';
 import { type DataFolder, ensureSecret } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
@@ -44,7 +44,7 @@ export const gatewayName = (clusterId: string, processName: string): string =>
 export async function openGateway(
   parts: GatewayParts,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Gateway> {
   const { folder, cluster, keySources, holds, traits, isDiskAt, certificates, workers } = parts;
   const { random, memoryBudget, metrics } = context;
@@ -80,7 +80,7 @@ export async function openGateway(
     metrics,
     ...common,
   });
-  opened.add(() => volumes.close());
+  opened.defer(() => volumes.close());
   const server = createNbdServer({
     metrics,
     exports: volumeExports(volumes, {
@@ -97,7 +97,7 @@ export async function openGateway(
     net: context.net,
     ...common,
   });
-  opened.add(() => server.close());
+  opened.defer(() => server.close());
   const { accept } = server;
   const socketPath = folder.path('run', 'nbd.sock');
   const socketOf = (host: string) => hostSocketOf(folder, host);

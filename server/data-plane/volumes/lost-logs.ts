@@ -1,6 +1,6 @@
 /** Looks for volumes whose write log went with the data folder, and reports them. */
 import { type LostLog, volumeTable } from '#block-gateway';
-import { ifReachable, startJob, type Undo, unlessLate } from '#common';
+import { ifReachable, startJob, unlessLate } from '#common';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import type { Finding, Verifier } from '#replicator/verify/index';
 import type { Gateway } from '../../interfaces/gateway.ts';
@@ -18,7 +18,7 @@ const listMsMax = 1_000;
 export function searchLostLogs(
   { folder, gateway, verifier }: SearchParts,
   { clock, log }: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): void {
   const marker = folder.path('gateway', 'searched');
   let isDone = folder.files.existsSync(marker);
@@ -37,7 +37,7 @@ export function searchLostLogs(
   };
   const pace = { restRatio: 1, idleMs: 5_000, isPoll: true };
   const job = startJob({ name: 'lost-write-logs', step }, { clock, log, ...pace });
-  opened.add(() => job.stop());
+  opened.defer(() => job.stop());
 }
 
 /** `status` must answer while the storage does not, and then repeats what it last knew. */

@@ -1,6 +1,6 @@
 /** The block gateway, with its keys and its holds on the blobs of objects. */
 
-import { isFailure, type Undo } from '#common';
+import { isFailure } from '#common';
 import { StoredKeys, type StoredKeysParts } from '#core/secret/stored-keys';
 import type { KeySources } from '#membership/folder/volume-keys';
 import type { Gateway } from '../../interfaces/gateway.ts';
@@ -21,7 +21,7 @@ import { volumeWorkers } from './volume-workers.ts';
 export async function openVolumes(
   parts: DataPlaneParts & Storage & Objects,
   context: ServerContext,
-  opened: Undo,
+  opened: AsyncDisposableStack,
 ): Promise<Gateway> {
   const { folder, membership, control, cluster, workers, replicator } = parts;
   const store = { tables: cluster.tables, secret: parts.masterKeys, random: context.random };

@@ -1,5 +1,5 @@
 /** One life of a member's process, wired as in `server/member/running-member.ts`. */
-import { assert, silentLogger as log, Undo } from '#common';
+import { assert, silentLogger as log } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
 import { AddressExchange } from '#membership/members/addresses/address-exchange';
 import { ControllerRole } from '#membership/members/controller/controller-role';
@@ -96,8 +96,8 @@ export class SimMember {
         return async () => {};
       },
     );
-    this.exchange.start(new Undo());
-    await this.role.start(async () => {}, new Undo());
+    this.exchange.start(new AsyncDisposableStack());
+    await this.role.start(async () => {}, new AsyncDisposableStack());
   }
 
   private ringParts(membership: Membership): RingParts {

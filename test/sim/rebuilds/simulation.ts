@@ -1,6 +1,6 @@
 /** The rebuild simulation: a large cluster loses a disk, a machine and a rack in turn. */
 
-import { silentLogger, Undo } from '#common';
+import { silentLogger } from '#common';
 import { viewOf } from '#membership/cluster-map';
 import type { ChangeFile } from '#membership/folder/change-file';
 import { Membership } from '#membership/membership';
@@ -154,12 +154,12 @@ class Cluster {
   private async remove(devices: readonly number[]): Promise<void> {
     const { time, ring } = this.fleet;
     const remove = devices.flatMap((id) => ring.devices[id]?.device ?? []);
-    const opened = new Undo();
+    const opened = new AsyncDisposableStack();
     this.change.begin(withoutAsking(targetOf(ring, { weights: {}, remove })), 0);
     this.change.start(opened);
     const endMs = time.monotonicMs() + rebuildMsMax;
     while (this.file?.state === 'running' && time.monotonicMs() < endMs)
       await time.sleep(lookEveryMs);
-    await opened.run();
+    await opened.disposeAsync();
   }
 }

@@ -1,6 +1,6 @@
 /** A simulated operator who changes the ring during faults, and undoes some changes halfway. */
 
-import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
+import { type Random, silentLogger, type VirtualClock } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { ChangeFile, RingChangeStore } from '#membership/folder/change-file';
@@ -36,7 +36,7 @@ const replicasMax = 4;
 export class RingChanges implements MapPublisher {
   private readonly parts: RingChangesParts;
   private file: ChangeFile | undefined;
-  private change: { readonly ring: RingChange; readonly opened: Undo } | undefined;
+  private change: { readonly ring: RingChange; readonly opened: AsyncDisposableStack } | undefined;
   /** The device that the running change removes. */
   private removed: RingDevice | undefined;
   private working = false;
@@ -106,7 +106,7 @@ export class RingChanges implements MapPublisher {
       this.change.ring.undo();
     }
     controller.isMoving = false;
-    await this.change.opened.run();
+    await this.change.opened.disposeAsync();
     this.open();
     note(`ring change ${this.file?.state}`);
     if (this.removed !== undefined) await this.bringBack(this.removed);
@@ -187,7 +187,7 @@ export class RingChanges implements MapPublisher {
       partitionsMax,
       log: silentLogger,
     });
-    this.change = { ring, opened: new Undo() };
+    this.change = { ring, opened: new AsyncDisposableStack() };
     if (this.isRunning()) this.start();
   }
 

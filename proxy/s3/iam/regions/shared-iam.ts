@@ -8,7 +8,6 @@ import {
   type Logger,
   randomHex,
   repeat,
-  Undo,
 } from '#common';
 import type { Records } from '#objects';
 import { type Authenticator, accountOf } from '../../../authenticator.ts';
@@ -73,7 +72,7 @@ export class SharedIam {
   private readonly locks = new KeyedLocks();
   private readonly senders = new Map<string, PeerSender>();
   private readonly distrusted = new Set<string>();
-  private readonly jobs = new Undo();
+  private readonly jobs = new AsyncDisposableStack();
   private readonly process: string;
   private lastStampUs = 0;
   private isDiscovered = false;
@@ -185,7 +184,7 @@ export class SharedIam {
 
   async close(): Promise<void> {
     this.isClosed = true;
-    await this.jobs.run();
+    await this.jobs.disposeAsync();
     await Promise.all([...this.senders.values()].map((sender) => sender.stop()));
   }
 
