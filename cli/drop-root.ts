@@ -8,6 +8,7 @@ import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { systemFiles } from '#common/documents/files';
 import { Failure, systemCodeOf } from '#common/failure';
+import { openDescriptor } from '#common/system/descriptor';
 import { type DataFolder, entriesOf } from '#membership/folder/data-folder';
 import { secretFiles } from '#membership/folder/secret-files';
 
@@ -72,15 +73,11 @@ export function giveSecretFiles(folder: DataFolder): void {
     if (fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true) continue;
     // The folder's owner must not be able to pass off another file of root's.
     const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
-    const file = fs.openSync(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-    try {
-      const [own, owner] = [fs.fstatSync(file), fs.statSync(folder.root)];
-      const isClosed = own.uid === 0 && (own.mode & 0o077) === 0;
-      if (isClosed && own.nlink === 1 && own.dev === owner.dev)
-        fs.fchownSync(file, owner.uid, owner.gid);
-    } finally {
-      fs.closeSync(file);
-    }
+    using file = openDescriptor(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    const [own, owner] = [fs.fstatSync(file.fd), fs.statSync(folder.root)];
+    const isClosed = own.uid === 0 && (own.mode & 0o077) === 0;
+    if (isClosed && own.nlink === 1 && own.dev === owner.dev)
+      fs.fchownSync(file.fd, owner.uid, owner.gid);
   }
 }
 

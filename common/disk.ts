@@ -238,12 +238,7 @@ class SystemFile implements DiskFile {
   }
 
   private withFlags(flags: number): ReopenedFile {
-    let file = this.reopened.get(flags);
-    if (file === undefined) {
-      file = new ReopenedFile(this.handle, flags);
-      this.reopened.set(flags, file);
-    }
-    return file;
+    return this.reopened.getOrInsertComputed(flags, () => new ReopenedFile(this.handle, flags));
   }
 
   private async writeAll(some: WriteSome, chunks: readonly Uint8Array[], position: number) {
@@ -484,12 +479,8 @@ export const systemDisk: Disk = {
 
   syncDirectory: (path) =>
     guarded(path, async () => {
-      const handle = await openHandle(path, 'r');
-      try {
-        await handle.sync();
-      } finally {
-        await handle.close();
-      }
+      await using handle = await openHandle(path, 'r');
+      await handle.sync();
     }),
 
   space: (path) => guarded(path, async () => spaceOf(await promises.statfs(path))),

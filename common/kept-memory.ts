@@ -9,6 +9,7 @@ import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { ifThere } from './if-there.ts';
 import type { Logger } from './log.ts';
 import { type Random, randomHex } from './random.ts';
+import { openDescriptor } from './system/descriptor.ts';
 import { isInImage } from './system/environment.ts';
 import { loadMapping, type Mapping } from './system/mapping.ts';
 import { pollUntil } from './time/poll.ts';
@@ -195,16 +196,12 @@ function removeOrphan(path: string, name: string, mapping: Mapping): void {
   const stats = fs.lstatSync(path);
   if (!stats.isDirectory() || stats.uid !== process.geteuid?.()) return;
   const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
-  const file = fs.openSync(joinPath(path, holderFile), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-  try {
-    if (!mapping.lock(file)) return;
-    const folder = fs.readFileSync(file, 'utf8');
-    if (nameNow(folder) === name || isRenamed(folder, name)) return;
-    if (namesIn(path).length > 0 && missedForS(path) < orphanKeptS) return;
-    fs.rmSync(path, { recursive: true, force: true });
-  } finally {
-    fs.closeSync(file);
-  }
+  using file = openDescriptor(joinPath(path, holderFile), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  if (!mapping.lock(file.fd)) return;
+  const folder = fs.readFileSync(file.fd, 'utf8');
+  if (nameNow(folder) === name || isRenamed(folder, name)) return;
+  if (namesIn(path).length > 0 && missedForS(path) < orphanKeptS) return;
+  fs.rmSync(path, { recursive: true, force: true });
 }
 
 /** Whether the folder, or one above it, is now under another name in the same directory. */
@@ -287,12 +284,8 @@ class MappedFiles implements KeptMemory {
   }
 
   read(name: string, target: Uint8Array, position: number): number {
-    const file = fs.openSync(joinPath(this.own.path, name), 'r');
-    try {
-      return fs.readSync(file, target, 0, target.length, position);
-    } finally {
-      fs.closeSync(file);
-    }
+    using file = openDescriptor(joinPath(this.own.path, name), 'r');
+    return fs.readSync(file.fd, target, 0, target.length, position);
   }
 
   close(): void {

@@ -1,10 +1,10 @@
 /** Structured logging with pino. Each module gets a child logger with its name. */
 import { type Logger as PinoLogger, pino } from 'pino';
+import { messageOf } from './failure.ts';
 import type { Idleness } from './work/idleness.ts';
 import type { JobPauses } from './work/job-pauses.ts';
 import { LogFile } from './work/log-file.ts';
 import { reportFailure, reportSuccess, type WorkHealth } from './work/work-health.ts';
-import { messageOf } from './failure.ts';
 
 /**
  * Where the background work of a process reports besides the log. Every loop has a logger, so none

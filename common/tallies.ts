@@ -88,12 +88,7 @@ export class Durations {
 
 function lineOf<T>(lines: Map<string, T>, labels: Labels, make: () => T): T {
   const name = JSON.stringify(labels);
-  let line = lines.get(name);
-  if (line === undefined) {
-    line = make();
-    lines.set(name, line);
-  }
-  return line;
+  return lines.getOrInsertComputed(name, () => make());
 }
 
 interface Described {

@@ -21,17 +21,12 @@ export class TrafficCounts {
 
   /** Do not retain the result: `take` replaces the counters. */
   of(account: string, container: string): Counting {
-    let containers = this.accounts.get(account);
-    if (containers === undefined) {
-      containers = new Map();
-      this.accounts.set(account, containers);
-    }
-    let counting = containers.get(container);
-    if (counting === undefined) {
-      counting = { requests: 0, incomingBytes: 0, outgoingBytes: 0 };
-      containers.set(container, counting);
-    }
-    return counting;
+    const containers = this.accounts.getOrInsertComputed(account, () => new Map());
+    return containers.getOrInsertComputed(container, () => ({
+      requests: 0,
+      incomingBytes: 0,
+      outgoingBytes: 0,
+    }));
   }
 
   /** Returns and resets the counts. */

@@ -92,14 +92,12 @@ export function fragmentFormula(devices: readonly FragmentDevice[], width: numbe
 function groupsOf(devices: readonly FragmentDevice[]): Group[] {
   const domains = new Map<string, Domain>();
   const domainOf = (name: string) => {
-    const domain = domains.get(name) ?? { count: 0 };
-    domains.set(name, domain);
-    return domain;
+    return domains.getOrInsertComputed(name, () => ({ count: 0 }));
   };
   const groups = new Map<string, Group>();
   for (const [order, device] of devices.entries()) {
     const key = `${machineOf(device)} ${nodeOf(device)}`;
-    const group = groups.get(key) ?? {
+    const group = groups.getOrInsertComputed(key, () => ({
       domains: [
         domainOf(`machine ${machineOf(device)}`),
         domainOf(`region ${device.region}`),
@@ -107,8 +105,7 @@ function groupsOf(devices: readonly FragmentDevice[]): Group[] {
         domainOf(`node ${nodeOf(device)}`),
       ],
       candidates: [],
-    };
-    groups.set(key, group);
+    }));
     group.candidates.push({ id: device.id, order, weight: weightOf(device), isTaken: false });
   }
   return [...groups.values()];

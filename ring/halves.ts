@@ -16,9 +16,10 @@ export function halvesOf(ring: Ring): Readonly<Record<DiskClass, Ring>> {
     const tables = ring.tables.map((table) => ({ ...table, rows: cut(table.rows) }));
     return new Ring({ ...ring, classes: undefined, rows: cut(ring.rows), tables });
   };
-  const halves = known.get(ring) ?? { ssd: halfFrom(0), hdd: halfFrom(count) };
-  known.set(ring, halves);
-  return halves;
+  return known.getOrInsertComputed(ring, () => ({
+    ssd: halfFrom(0),
+    hdd: halfFrom(count),
+  }));
 }
 
 export const joinedRows = (ordinary: Rows, bulk: Rows): Uint16Array[] =>

@@ -1,6 +1,7 @@
 /** The time and place of this machine's last backup, as one line in the log folder. */
 import * as fs from 'node:fs';
 import { systemCodeOf } from '#common/failure';
+import { openDescriptor } from '#common/system/descriptor';
 import type { DataFolder } from '#membership/folder/data-folder';
 
 /** `local`: the file is on the data folder's file system. */
@@ -23,14 +24,10 @@ export function recordBackup(folder: DataFolder, { atMs, place, flags }: BackupR
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
   // Root may have written the previous one, which the folder's owner can only remove.
   fs.rmSync(pathIn(folder), { force: true });
-  const file = fs.openSync(pathIn(folder), 'wx');
-  try {
-    // The folder's owner must be able to read root's record under any umask. The folder is private.
-    fs.fchmodSync(file, 0o644);
-    fs.writeFileSync(file, `${new Date(atMs).toISOString()} [${flags.join()}] ${place}\n`);
-  } finally {
-    fs.closeSync(file);
-  }
+  using file = openDescriptor(pathIn(folder), 'wx');
+  // The folder's owner must be able to read root's record under any umask. The folder is private.
+  fs.fchmodSync(file.fd, 0o644);
+  fs.writeFileSync(file.fd, `${new Date(atMs).toISOString()} [${flags.join()}] ${place}\n`);
 }
 
 /** Only a local file is looked for, because another file system may be unmounted or hang. */

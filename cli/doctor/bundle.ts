@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { messageOf, systemCodeOf } from '#common';
+import { openDescriptor } from '#common/system/descriptor';
 import type { CallName } from '#core/control/calls/call-table';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { version } from '#membership/version';
@@ -77,15 +78,11 @@ function logsBelow(folder: DataFolder): string[] {
 }
 
 function endOf(path: string): string {
-  const file = fs.openSync(path, 'r');
-  try {
-    const { size } = fs.fstatSync(file);
-    const bytes = Buffer.alloc(Math.min(size, logBytesMax));
-    const read = fs.readSync(file, bytes, 0, bytes.length, size - bytes.length);
-    return bytes.toString('utf8', 0, read);
-  } finally {
-    fs.closeSync(file);
-  }
+  using file = openDescriptor(path, 'r');
+  const { size } = fs.fstatSync(file.fd);
+  const bytes = Buffer.alloc(Math.min(size, logBytesMax));
+  const read = fs.readSync(file.fd, bytes, 0, bytes.length, size - bytes.length);
+  return bytes.toString('utf8', 0, read);
 }
 
 /** Names and sizes down to the devices' own folders. */

@@ -96,9 +96,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
       : all.where('version', '<=', version)
     ).execute();
     return rows.map(({ text }) => {
-      const book = this.parsed.get(text) ?? parsePriceBook(text);
-      this.parsed.set(text, book);
-      return book;
+      return this.parsed.getOrInsertComputed(text, () => parsePriceBook(text));
     });
   }
 

@@ -14,7 +14,7 @@ export async function externalTraffic(
   core: NetworkCore,
   byHost: ReadonlyMap<string, readonly TrafficCount[]>,
 ): Promise<readonly ExternalTraffic[]> {
-  if ([...byHost.values()].every((crossings) => crossings.length === 0)) return [];
+  if (byHost.values().every((crossings) => crossings.length === 0)) return [];
   const owners = await ownersOf(core);
   return [...byHost].flatMap(([host, crossings]) =>
     crossings.flatMap(({ who, ...bytes }) => {

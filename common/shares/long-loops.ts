@@ -58,8 +58,7 @@ export async function runLongLoop(clock: Clock, step: Step): Promise<void> {
   const endMs = clock.monotonicMs() + freeMs;
   do if (!step()) return;
   while (clock.monotonicMs() < endMs);
-  const loops = loopsByClock.get(clock) ?? new LongLoops(clock);
-  loopsByClock.set(clock, loops);
+  const loops = loopsByClock.getOrInsertComputed(clock, () => new LongLoops(clock));
   await new Promise<void>((resolve, reject) => {
     loops.add(() => {
       try {

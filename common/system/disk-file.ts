@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { Failure } from '../failure.ts';
 import { ifThere } from '../if-there.ts';
+import { openDescriptor } from './descriptor.ts';
 
 /** QEMU locks the byte 100 + N of an image while it has permission N, and 1 is that to write. */
 const writeLockByte = 101;
@@ -49,12 +50,8 @@ const numbersOf = (dev: bigint): string =>
 
 /** On Btrfs and overlays, the list names the mount's device, which `stat` does not. */
 function mountedDeviceOf(path: string): string | undefined {
-  const fd = fs.openSync(path, 'r');
-  try {
-    const id = /^mnt_id:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1];
-    const mounts = fs.readFileSync('/proc/self/mountinfo', 'utf8');
-    return new RegExp(`^${id} \\d+ (\\S+)`, 'm').exec(mounts)?.[1];
-  } finally {
-    fs.closeSync(fd);
-  }
+  using file = openDescriptor(path, 'r');
+  const id = /^mnt_id:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${file.fd}`, 'utf8'))?.[1];
+  const mounts = fs.readFileSync('/proc/self/mountinfo', 'utf8');
+  return new RegExp(`^${id} \\d+ (\\S+)`, 'm').exec(mounts)?.[1];
 }

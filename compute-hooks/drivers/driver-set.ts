@@ -27,8 +27,7 @@ export async function openDriverSet(
   const loaded = new Map<OfferedDriver, Promise<Hypervisor>>();
 
   function load(driver: OfferedDriver): Promise<Hypervisor> {
-    const loading =
-      loaded.get(driver) ??
+    return loaded.getOrInsertComputed(driver, () =>
       driver.open().then(
         (opened) => {
           opened.watch((state) => {
@@ -40,9 +39,8 @@ export async function openDriverSet(
           loaded.delete(driver);
           throw error;
         },
-      );
-    loaded.set(driver, loading);
-    return loading;
+      ),
+    );
   }
 
   function named({ driver = qemuDriver.name }: GuestSpec): Promise<Hypervisor> {

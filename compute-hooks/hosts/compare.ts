@@ -35,7 +35,7 @@ export async function* compareServers(
   for (const { name } of await core.db.selectFrom('compute_host').select('name').execute()) {
     try {
       for (const { id, power } of await core.host(name).hypervisor.list())
-        guests.set(id, [...(guests.get(id) ?? []), { id, power, host: name }]);
+        guests.getOrInsert(id, []).push({ id, power, host: name });
     } catch (error) {
       if (!isFailure(error)) throw error;
       yield {

@@ -188,9 +188,11 @@ async function remove(core: ComputeCore, request: Request, kind: Kind) {
     const snapshot = await readProviders(core, transaction);
     if (!snapshot[known].has(name)) throw noSuch(kind, name);
     if (!name.startsWith('CUSTOM_')) throw refused(`Cannot delete standard ${what} ${name}.`);
-    const isUsed = [...snapshot.providers.values()].some((one) =>
-      kind === 'trait' ? one.traits.has(name) : one.inventories[name] !== undefined,
-    );
+    const isUsed = snapshot.providers
+      .values()
+      .some((one) =>
+        kind === 'trait' ? one.traits.has(name) : one.inventories[name] !== undefined,
+      );
     if (isUsed)
       throw conflicting(`Cannot delete ${what} ${name}: it is in use by a resource provider.`);
     await deleteRows(transaction, 'compute_custom_name', { kind, name });

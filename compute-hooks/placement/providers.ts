@@ -128,7 +128,7 @@ export function providerView({ minor }: Request, provider: Provider) {
 }
 
 function refuseTaken(snapshot: ProviderSnapshot, name: string, id: string): void {
-  const taken = [...snapshot.providers.values()].find((one) => one.name === name && one.id !== id);
+  const taken = snapshot.providers.values().find((one) => one.name === name && one.id !== id);
   if (taken !== undefined)
     throw placementFailure(
       'duplicate_name',
@@ -202,7 +202,7 @@ async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<v
   const { providers } = await readProviders(core, transaction);
   const provider = providerIn({ providers } as ProviderSnapshot, id);
   const why = `Unable to delete resource provider ${provider.id}:`;
-  if ([...providers.values()].some(({ parentId }) => parentId === provider.id))
+  if (providers.values().some(({ parentId }) => parentId === provider.id))
     throw placementFailure(
       'resource_provider.cannot_delete_parent',
       `Unable to delete parent resource provider ${provider.id}: It has child resource providers.`,

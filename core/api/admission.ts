@@ -63,8 +63,6 @@ export class Admission {
       queue === 'streams'
         ? { name: 'api-streams', inFlightMax: streamsMax, waitingMax: 0 }
         : { name: `api-${service}-${queue}`, inFlightMax, waitingMax };
-    const gate = this.gates.get(options.name) ?? new FairGate(options);
-    this.gates.set(options.name, gate);
-    return gate;
+    return this.gates.getOrInsertComputed(options.name, () => new FairGate(options));
   }
 }

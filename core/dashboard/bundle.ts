@@ -152,7 +152,7 @@ async function make(): Promise<Bundle> {
     });
   }
   const entry = (name: string): string =>
-    [...assets.keys()].find((path) => path.startsWith(`/${assetsPath}/${name}-`)) ?? '';
+    assets.keys().find((path) => path.startsWith(`/${assetsPath}/${name}-`)) ?? '';
   const page = fs
     .readFileSync(join(folder, 'index.html'), 'utf8')
     .replace('/main.tsx', entry('app'))

@@ -293,13 +293,11 @@ const known = new Map<string, Promise<boolean>>();
 /** Some kernels and containers forbid new namespaces. The result is cached. */
 function mayUnshare(apart: readonly string[]): Promise<boolean> {
   const key = apart.join(' ');
-  const answer =
-    known.get(key) ??
+  return known.getOrInsertComputed(key, () =>
     tryTool(['/usr/bin/unshare', ...apart, '/bin/true'], { timeoutMs: 5_000 }).then(
       ({ failure }) => failure === undefined,
-    );
-  known.set(key, answer);
-  return answer;
+    ),
+  );
 }
 
 async function endOf(child: ChildProcess): Promise<void> {

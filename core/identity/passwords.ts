@@ -82,8 +82,7 @@ export class Passwords {
 
   private async inTurn(account: string, work: () => Promise<Buffer>): Promise<Buffer> {
     const tenant = currentTenant();
-    const gate = this.accounts.get(tenant) ?? new FairGate(this.bounds);
-    this.accounts.set(tenant, gate);
+    const gate = this.accounts.getOrInsertComputed(tenant, () => new FairGate(this.bounds));
     try {
       return await gate.within(account, () => this.tenants.within(tenant, work));
     } finally {

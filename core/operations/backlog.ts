@@ -58,9 +58,7 @@ export class Backlog {
   }
 
   private countsOf(pool: PoolName): Map<string | null, number> {
-    const counts = this.counts.get(pool) ?? new Map<string | null, number>();
-    this.counts.set(pool, counts);
-    return counts;
+    return this.counts.getOrInsertComputed(pool, () => new Map());
   }
 
   private poolOf(workflow: string): PoolName {

@@ -67,7 +67,7 @@ export class AddressLease {
       read: (member, report, sentMs) => this.read(member, report ?? noReport, sentMs),
       needsPace: () =>
         this.isCandidate ||
-        [...this.claims.values()].some(({ claim }) => claim === 'holder' || claim === 'candidate'),
+        this.claims.values().some(({ claim }) => claim === 'holder' || claim === 'candidate'),
     });
   }
 

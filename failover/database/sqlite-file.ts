@@ -27,11 +27,7 @@ export async function snapshotSqlite({ from, to }: { from: string; to: string })
   const { backup, DatabaseSync } = await import('node:sqlite');
   removeSqlite(to);
   fs.writeFileSync(to, '', { mode: 0o600 });
-  const source = new DatabaseSync(from, { readOnly: true });
-  try {
-    // Copy in one step, because a write between two steps restarts the backup.
-    await backup(source, to, { rate: 2 ** 31 - 1 });
-  } finally {
-    source.close();
-  }
+  using source = new DatabaseSync(from, { readOnly: true });
+  // Copy in one step, because a write between two steps restarts the backup.
+  await backup(source, to, { rate: 2 ** 31 - 1 });
 }

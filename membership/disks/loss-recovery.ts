@@ -102,7 +102,7 @@ export async function confirmDamage(parts: SurveyParts): Promise<Damage> {
     damage = { ...now.damage, ...damageOf(lines, now.damage.codes) };
     return false;
   });
-  const opening = [...lines.values()].find((one) => one.opening && one.removed !== true);
+  const opening = lines.values().find((one) => one.opening && one.removed !== true);
   if (opening === undefined || !judgeLoss(membership.view, damage).needsRecovery) return damage;
   const message = `Device ${opening.name} on ${opening.node} is still opening, and may have the missing data. Wait for it, or give it up there with \`pileus disk stop ${opening.name} --force\``;
   throw new Failure('busy', 'device-opening', message);

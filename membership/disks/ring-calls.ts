@@ -150,7 +150,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const unhealthy = await findUnhealthy(membership.devices);
   const { ring } = membership.map;
   // A change that waits for dead devices would otherwise keep them from being removed.
-  const isDead = (name: string) => [...unhealthy.keys()].some((id) => deviceName(id) === name);
+  const isDead = (name: string) => unhealthy.keys().some((id) => deviceName(id) === name);
   const removesDead = request.remove.length > 0 && request.remove.every(isDead);
   const goal = change.finalRing();
   // And one that waits for room would keep the new disks from providing it.

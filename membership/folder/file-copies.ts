@@ -195,14 +195,10 @@ async function readDeviceFiles(folder: DataFolder, device: string): Promise<Map<
 
 async function readDeviceFile(folder: DataFolder, path: string): Promise<Version | undefined> {
   try {
-    const file = await folder.files.promises.open(path, 'r');
-    try {
-      const stat = await file.stat({ bigint: true });
-      if (!stat.isFile() || stat.size > fileBytesMax) return undefined;
-      return { changed: String(stat.mtimeNs), content: await file.readFile() };
-    } finally {
-      await file.close();
-    }
+    await using file = await folder.files.promises.open(path, 'r');
+    const stat = await file.stat({ bigint: true });
+    if (!stat.isFile() || stat.size > fileBytesMax) return undefined;
+    return { changed: String(stat.mtimeNs), content: await file.readFile() };
   } catch (error) {
     // The device itself reports what is wrong with its disk.
     if (systemCodeOf(error) === undefined) throw error;

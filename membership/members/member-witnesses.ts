@@ -128,8 +128,7 @@ export class MemberWitnesses {
       names: () => others().map(({ name }) => name),
       patienceMs: () =>
         votersOf(record.value).join() === mesh.self.name ? soleVoterPatienceMs : undefined,
-      isHearsay: (id) =>
-        id !== mesh.self.id && ![...this.reports.values()].some((one) => one.id === id),
+      isHearsay: (id) => id !== mesh.self.id && !this.reports.values().some((one) => one.id === id),
     };
   }
 
@@ -156,7 +155,7 @@ export class MemberWitnesses {
     statement: Statement,
   ): Promise<Testimony> {
     const { mesh } = this.core;
-    const peer = [...mesh.others.values()].find(({ member }) => member.id === id);
+    const peer = mesh.others.values().find(({ member }) => member.id === id);
     const name = peer?.member.name ?? id;
     const askedMs = this.core.clock.monotonicMs();
     if (this.reports.get(name)?.report?.life !== life) {

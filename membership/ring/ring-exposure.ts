@@ -37,9 +37,7 @@ const sampledDevicesMax = 32_768;
 const exposures = new WeakMap<RingView, RingExposure>();
 
 export function exposureOf(view: RingView): RingExposure {
-  const exposure = exposures.get(view) ?? new RingExposure(view);
-  exposures.set(view, exposure);
-  return exposure;
+  return exposures.getOrInsertComputed(view, () => new RingExposure(view));
 }
 
 class RingExposure {

@@ -57,7 +57,7 @@ export const roomOf = (disks: DeviceDisks, refusing: readonly number[]): DeviceD
 
 /** If so, a wave's space is released before the next wave begins. */
 export const isTight = (disks: DeviceDisks): boolean =>
-  [...disks.values()].some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes));
+  disks.values().some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes));
 
 /** Names a file system that would be nearly full after its devices have grown by these bytes. */
 export function findTightDisk(

@@ -43,8 +43,7 @@ export async function deviceStatuses(
   { membership, replicator }: DeviceParts,
   isIncluded: (id: number) => boolean = () => true,
 ): Promise<ReadonlyMap<number, RingDeviceStatus>> {
-  const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
-  lastDisks.set(membership, known);
+  const known = lastDisks.getOrInsertComputed(membership, () => new Map());
   const repair = replicator.status();
   const lineOf = async (device: RingDevice) => {
     const { id, device: name, weight, meta } = device;

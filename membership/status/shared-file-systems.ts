@@ -22,14 +22,13 @@ export function watchFileSystems(
   const { bootId } = machineTime(folder.files);
   const known = new WeakMap<DeviceService, Promise<string | undefined>>();
   const identify = ([id, device]: readonly [number, DeviceService]) => {
-    const fileSystem =
-      known.get(device) ??
+    const fileSystem = known.getOrInsertComputed(device, () =>
       findMountOf(folder.files, folder.path('devices', deviceName(id))).then((mount) => {
         // `status` reports the device as failed. It is examined again after its replacement.
         if (mount === undefined) known.delete(device);
         return mount && fileSystemOf(mount);
-      });
-    known.set(device, fileSystem);
+      }),
+    );
     return unlessLate(membership.clock, statMsMax, fileSystem);
   };
   return async () => {

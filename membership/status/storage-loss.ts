@@ -33,9 +33,7 @@ export function storageConsequences(state: StorageState, loss: Loss): readonly C
   const now = before?.state === stateKey ? before : { state: stateKey, losses: new Map() };
   known.set(state.view, now);
   const lossKey = `${loss.of} ${[...loss.devices]}`;
-  const consequences = now.losses.get(lossKey) ?? consequencesOf(state, loss);
-  now.losses.set(lossKey, consequences);
-  return consequences;
+  return now.losses.getOrInsertComputed(lossKey, () => consequencesOf(state, loss));
 }
 
 function consequencesOf(state: StorageState, loss: Loss): Consequence[] {

@@ -14,8 +14,7 @@ const gains = new WeakMap<Ring, Map<number, number>>();
 
 /** A line for each stored code of which a ring change would let noticeably more fit. */
 export function unbalancedCodeNotes(ring: Ring, stored: readonly Code[]): string[] {
-  const known = gains.get(ring) ?? new Map<number, number>();
-  gains.set(ring, known);
+  const known = gains.getOrInsertComputed(ring, () => new Map());
   return stored.flatMap((code) => {
     const gain = known.get(widthOf(code)) ?? gainOf(ring, code);
     known.set(widthOf(code), gain);

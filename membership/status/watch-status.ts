@@ -238,7 +238,7 @@ function ownLine(control: ControlStatus, supervisor: StatusParts['supervisor']):
 function problemsByDevice(problems: readonly DeviceProblem[]): Record<string, string[]> {
   const texts = new Map<string, string[]>();
   for (const { text, devices = [] } of problems)
-    for (const name of devices) texts.set(name, [...(texts.get(name) ?? []), text]);
+    for (const name of devices) texts.getOrInsert(name, []).push(text);
   return Object.fromEntries(texts);
 }
 

@@ -167,7 +167,7 @@ export class RollbackGuard {
   }
 
   get isOpen(): boolean {
-    return [...this.subjects.values()].every(({ isOpen }) => isOpen);
+    return this.subjects.values().every(({ isOpen }) => isOpen);
   }
 
   /** Called whenever the vote or the gates may have changed. */
@@ -347,7 +347,7 @@ export class RollbackGuard {
       this.ledger.distrust(ownMachine, (key) => !this.subjects.has(key));
     }
     if (found.size === 0) return;
-    this.hasServedOldState ||= [...found.keys()].some(({ hasOpened }) => hasOpened);
+    this.hasServedOldState ||= found.keys().some(({ hasOpened }) => hasOpened);
     for (const [subject, position] of found) subject.wentBack(this.fateOf(subject), position);
     const all = [...this.subjects.values()].filter(({ fate }) => fate !== undefined);
     const lastRollback = {
@@ -390,7 +390,7 @@ export class RollbackGuard {
     if (subject.heard.size === 0)
       return patienceMs !== undefined && this.hasPassed('patience', this.followedMs + patienceMs);
     // The answer that is on its way may be the one that objects.
-    if ([...this.contacts.values()].some(({ isPending }) => isPending)) return false;
+    if (this.contacts.values().some(({ isPending }) => isPending)) return false;
     if (this.folder.hasOpened || this.folder.fate !== undefined) return true;
     return (
       this.awaited(subject).length === 0 || this.hasPassed('wait', firstHeardMs + parts.waitMs)
@@ -428,7 +428,7 @@ export class RollbackGuard {
     if (this.contacts.size > 0) this.isTrusted = false;
     this.decide();
     this.publish();
-    if ([...this.subjects.values()].some(({ lost }) => lost !== undefined)) this.advancing.ask();
+    if (this.subjects.values().some(({ lost }) => lost !== undefined)) this.advancing.ask();
     if (this.contacts.size > 0) this.after('idle', idleAdvanceMs, () => this.noteWrite());
     return advanceEveryMs;
   }

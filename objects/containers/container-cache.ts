@@ -198,11 +198,10 @@ export class ContainerCache {
   }
 
   private writersOf(id: string): Writers {
-    let writers = this.writers.get(id);
-    if (writers === undefined) {
-      writers = { count: 0, deleting: false, idle: undefined };
-      this.writers.set(id, writers);
-    }
-    return writers;
+    return this.writers.getOrInsertComputed(id, () => ({
+      count: 0,
+      deleting: false,
+      idle: undefined,
+    }));
   }
 }

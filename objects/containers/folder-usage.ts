@@ -47,9 +47,7 @@ export async function readFolderUsage(
   const usageOf = (name: string): FolderUsage => {
     const folder = name.slice(0, name.indexOf('/', prefix.length) + 1) || prefix;
     const none = { folder, objects: 0, bytes: 0, versions: 0, version_bytes: 0 };
-    const usage = folders.get(folder) ?? none;
-    folders.set(folder, usage);
-    return usage;
+    return folders.getOrInsertComputed(folder, () => none);
   };
   let last: UsagePosition | undefined;
   for (const entry of entries) {

@@ -19,8 +19,7 @@ export class SharedReads<T> {
 
   /** All calls with one key must pass an equivalent `read`. */
   run(key: string, read: () => Promise<T>): Promise<T> {
-    const reads = this.reads.get(key) ?? { running: 0 };
-    this.reads.set(key, reads);
+    const reads = this.reads.getOrInsertComputed(key, () => ({ running: 0 }));
     if (reads.running < runningMax) return this.start(key, reads, read);
     reads.next ??= Promise.withResolvers();
     return reads.next.promise;

@@ -30,9 +30,7 @@ const parsed = new WeakMap<Account, Limits>();
 
 /** By storage policy in lower case. The empty name stands for all policies together. */
 export function accountLimits(account: Account): Limits {
-  const limits = parsed.get(account) ?? parseLimits(account);
-  parsed.set(account, limits);
-  return limits;
+  return parsed.getOrInsertComputed(account, () => parseLimits(account));
 }
 
 function parseLimits({ metadata, system }: Account): Limits {

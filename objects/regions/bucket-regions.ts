@@ -80,12 +80,10 @@ export const sharedOf = (system: Fields): SharedRegionState =>
 export function regionsOf({ system }: Pick<Container, 'system'>): BucketRegions | undefined {
   const local = system[localField];
   if (local === undefined) return undefined;
-  const regions = parsed.get(system) ?? {
+  return parsed.getOrInsertComputed(system, () => ({
     ...sharedOf(system),
     ...checked(LocalRegionState, JSON.parse(local)),
-  };
-  parsed.set(system, regions);
-  return regions;
+  }));
 }
 
 export function getRegions(container: Container): BucketRegions {

@@ -110,9 +110,9 @@ export class SiteOrigins {
   private async listenAt(slot: number): Promise<void> {
     const { firstSitePort = 0, net } = this.parts;
     if (net === undefined || !this.isListening || apiOfSlot(slot) !== this.api) return;
-    const opening =
-      this.ports.get(slot) ?? acceptAlsoAtPort(net, this.address, firstSitePort + slot);
-    this.ports.set(slot, opening);
+    const opening = this.ports.getOrInsertComputed(slot, () =>
+      acceptAlsoAtPort(net, this.address, firstSitePort + slot),
+    );
     try {
       await opening;
     } catch (error) {

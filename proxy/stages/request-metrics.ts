@@ -60,20 +60,15 @@ export function createRequestMetrics(options: PipelineOptions): Stage {
   const inFlight = instruments.inFlight.line({ dialect });
   const ofMethod = new Map<string, Lines>();
   const linesOf = (method: string): Lines => {
-    let lines = ofMethod.get(method);
-    if (lines === undefined) {
-      lines = { counts: new Map(), times: instruments.seconds.line({ dialect, method }) };
-      ofMethod.set(method, lines);
-    }
-    return lines;
+    return ofMethod.getOrInsertComputed(method, () => ({
+      counts: new Map(),
+      times: instruments.seconds.line({ dialect, method }),
+    }));
   };
   const countOf = ({ counts }: Lines, method: string, status: number): CounterSeries => {
-    let count = counts.get(status);
-    if (count === undefined) {
-      count = instruments.requests.line({ dialect, method, status: String(status) });
-      counts.set(status, count);
-    }
-    return count;
+    return counts.getOrInsertComputed(status, () =>
+      instruments.requests.line({ dialect, method, status: String(status) }),
+    );
   };
   return async (exchange, next) => {
     const method = methods.has(exchange.method) ? exchange.method : 'other';

@@ -195,8 +195,7 @@ export class Layout {
   /** The primary of each fragment; undefined if this process has no connection to it. */
   fragmentOwners({ k, m }: Code, hash: number): readonly (DeviceClient | undefined)[] {
     const width = k + m;
-    const ring = this.fragmentRings.get(width) ?? this.placeFragments(width);
-    this.fragmentRings.set(width, ring);
+    const ring = this.fragmentRings.getOrInsertComputed(width, () => this.placeFragments(width));
     return ownersOf(ring.primariesOf(hash), width).map((device) => this.byDevice.get(device));
   }
 
@@ -247,9 +246,7 @@ export class Layout {
   }
 
   private movesIn(ring: ReplicatorRing): ReadonlyMap<number, Move> {
-    const moves = this.knownMoves.get(ring) ?? movesOf(ring);
-    this.knownMoves.set(ring, moves);
-    return moves;
+    return this.knownMoves.getOrInsertComputed(ring, () => movesOf(ring));
   }
 }
 

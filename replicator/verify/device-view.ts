@@ -55,9 +55,7 @@ class Placements {
   }
 
   ofWidth(width: number) {
-    const known = this.widths.get(width) ?? fragmentPlacementOfRing(this.ring)(width);
-    this.widths.set(width, known);
-    return known;
+    return this.widths.getOrInsertComputed(width, () => fragmentPlacementOfRing(this.ring)(width));
   }
 }
 
@@ -157,8 +155,7 @@ export class DeviceView {
   /** With hard disks a check probes many items at once, and each device reads one of them. */
   inTurn<T>(device: number, place: Place, read: () => Promise<T>): Promise<T> {
     if (!this.hasHardDisks) return read();
-    const queue = this.queues.get(device) ?? new ReadQueue();
-    this.queues.set(device, queue);
+    const queue = this.queues.getOrInsertComputed(device, () => new ReadQueue());
     return queue.within(place, read);
   }
 

@@ -6,8 +6,7 @@ export function remainingPlacement(ring: RingLike, isLeft: (device: number) => b
   const whole = ringPlacement(ring.before ?? ring);
   const known = new WeakMap<readonly number[], readonly number[]>();
   const left = (primaries: readonly number[]) => {
-    const some = known.get(primaries) ?? primaries.filter(isLeft);
-    known.set(primaries, some);
+    const some = known.getOrInsertComputed(primaries, () => primaries.filter(isLeft));
     return some.length > 0 ? some : primaries;
   };
   return {

@@ -43,10 +43,10 @@ export async function listenForVolumes(
   opened: AsyncDisposableStack,
 ): Promise<void> {
   const nbd = await gateway.listen(baseAddress);
-  opened.add(() => nbd.close());
-  opened.add(() => shares.close());
+  opened.defer(() => nbd.close());
+  opened.defer(() => shares.close());
   await shares.open();
-  opened.add(() => clusterPort.listener.close());
+  opened.defer(() => clusterPort.listener.close());
   // The control plane retries, and reports a failure as an outage of its service `hosts`.
   await clusterPort.listener.listen().catch((error: unknown) => {
     log.error({ err: error }, 'cannot listen on the port for storage nodes and compute hosts');

@@ -8,12 +8,8 @@ type Work<T> = (scratch: string) => Promise<T>;
 /** A private temporary folder next to the target, on the same file system. */
 export async function withScratch<T>(folder: DataFolder, work: Work<T>): Promise<T> {
   fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
-  const scratch = fs.mkdtempSync(join(folder.path('run'), 'backup-'));
-  try {
-    return await work(scratch);
-  } finally {
-    fs.rmSync(scratch, { recursive: true, force: true });
-  }
+  using scratch = fs.mkdtempDisposableSync(join(folder.path('run'), 'backup-'));
+  return await work(scratch.path);
 }
 
 /** The running cloud exports into this one, and may be another user if the command is root. */

@@ -46,7 +46,7 @@ export async function listenAtApiPort(
         leave: (worker) => worker.closeApiPort(),
       }),
     );
-    others.add(await workers.spread(address, 'http'));
+    others.defer(await workers.spread(address, 'http'));
   }
   if (!controlPlane.isSeparate) return;
   const server = createServer({ requestTimeout: 0, maxHeaderSize: 65_536 }, (request, response) => {

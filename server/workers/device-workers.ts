@@ -44,7 +44,7 @@ export async function serveFromWorkers(
         leave: (worker) => worker.closeDeviceServer(),
       }),
     );
-    others.add(await workers.spread(address, 'devices'));
+    others.defer(await workers.spread(address, 'devices'));
   }
   return async () => {
     server.endStale();

@@ -186,11 +186,11 @@ export async function listenForObjects(
     secret: masterKeys,
     sessionKey: followSecret(folder, sessionKeyFile, clock),
   });
-  opened.add(() => s3.close());
+  opened.defer(() => s3.close());
   if (settings.api.sftp && (workers?.threads.self ?? 0) === 0) {
     const address = movedAddressOf(baseAddress, 'sftp', settings.api);
     const sftp = await s3.listenSftp(net, address, followHostKey(folder, clock));
-    opened.add(() => sftp.close());
+    opened.defer(() => sftp.close());
   }
   const swift = await createSwiftServer({
     ...listenerOf('swift'),

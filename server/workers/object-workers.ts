@@ -148,7 +148,9 @@ export class ObjectWorkers implements RingFollower {
       await replace(tls.pair);
     }
     for (const service of ['s3', 'swift'] as const)
-      others.add(await workers.spread(movedAddressOf(baseAddress, service, settings.api), 'http'));
+      others.defer(
+        await workers.spread(movedAddressOf(baseAddress, service, settings.api), 'http'),
+      );
     return handlers;
   }
 

@@ -80,8 +80,7 @@ async function measure(input: Input) {
         after,
       });
       for (const usage of page.folders) {
-        const sum = kept.get(usage.folder) ?? noUsage(usage.folder);
-        kept.set(usage.folder, sum);
+        const sum = kept.getOrInsertComputed(usage.folder, () => noUsage(usage.folder));
         for (const count of counts.filter((one) => one in usage))
           for (const one of [sum, total]) one[count] = (one[count] ?? 0) + (usage[count] ?? 0);
       }

@@ -70,8 +70,7 @@ function refuseSharedKeys(plan: Plan, subjects: readonly Subject[]): void {
     for (const key of present?.keys?.keys() ?? []) holders.set(key, reference);
   for (const { wanted, reference } of subjects)
     for (const key of wanted?.keys?.keys() ?? []) {
-      const holder = holders.get(key) ?? reference;
-      holders.set(key, holder);
+      const holder = holders.getOrInsert(key, reference);
       if (holder !== reference)
         plan.refuse(
           wanted?.keys,

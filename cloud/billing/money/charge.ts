@@ -87,11 +87,10 @@ export class Bill {
     us: number,
   ) {
     const { projectId, resourceId, label, facts, isShown } = span;
-    const groups = this.charges.get(line) ?? new Map<string, Charge>();
-    this.charges.set(line, groups);
+    const groups = this.charges.getOrInsertComputed(line, () => new Map());
     const group = `${isShown} ${label === undefined ? projectId : `${projectId} ${label}`}`;
     this.budget?.charge(chargeCost, groups.has(group) ? 0 : sumBytes * 2);
-    const charge = groups.get(group) ?? {
+    const charge = groups.getOrInsertComputed(group, () => ({
       book,
       line,
       projectId,
@@ -99,8 +98,7 @@ export class Bill {
       amount: new Sum(),
       quantity: new Sum(),
       cappedCount: 0,
-    };
-    groups.set(group, charge);
+    }));
     if (!isShown) this.hidden.add(charge);
     const count = line.quantity === undefined ? 1 : Number(facts[line.quantity.fact] ?? 0);
     // A fact that is not an integer counts as zero.
@@ -110,15 +108,11 @@ export class Bill {
     const below = (line.quantity?.divisor ?? 1n) * whole;
     charge.quantity.add(above, below);
     const held = (key: string): Sum => {
-      const sums = this.held.get(line) ?? new Map<string, Map<Charge, Sum>>();
-      this.held.set(line, sums);
+      const sums = this.held.getOrInsertComputed(line, () => new Map());
       const month = isoDate(fromUs).slice(0, 7);
-      const parts = sums.get(`${projectId} ${month} ${key}`) ?? new Map<Charge, Sum>();
-      sums.set(`${projectId} ${month} ${key}`, parts);
+      const parts = sums.getOrInsertComputed(`${projectId} ${month} ${key}`, () => new Map());
       this.budget?.charge(chargeCost, parts.has(charge) ? 0 : sumBytes);
-      const sum = parts.get(charge) ?? new Sum();
-      parts.set(charge, sum);
-      return sum;
+      return parts.getOrInsertComputed(charge, () => new Sum());
     };
     if (line.tiers !== undefined) {
       held('').add(above, below);

@@ -33,12 +33,7 @@ export class LabelSets {
   }
 
   relabel(owner: object, names: number, make: () => Relabel): Relabel {
-    let cached = this.relabels.get(owner);
-    if (cached === undefined) {
-      cached = this.remembered(make(), names);
-      this.relabels.set(owner, cached);
-    }
-    return cached;
+    return this.relabels.getOrInsertComputed(owner, () => this.remembered(make(), names));
   }
 
   private remembered(change: Relabel, names: number): Relabel {

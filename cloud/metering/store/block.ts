@@ -116,9 +116,7 @@ export function pointsIn(
 ): Map<number, Points> {
   const bySeries = new Map<number, { times: number[]; values: Value[] }>();
   const of = (series: number) => {
-    const known = bySeries.get(series) ?? { times: [], values: [] };
-    bySeries.set(series, known);
-    return known;
+    return bySeries.getOrInsertComputed(series, () => ({ times: [], values: [] }));
   };
   if (block.packed.length > 0)
     for (const [series, points] of unpacked(block.packed, originUs, { wanted: selected, budget }))

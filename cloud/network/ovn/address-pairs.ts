@@ -4,7 +4,7 @@ import type { Port } from '../model/documents.ts';
 export function pairsOf(port: Port): string[] {
   const byMac = new Map<string, string[]>();
   for (const { ip_address, mac_address = port.mac_address } of port.allowed_address_pairs)
-    byMac.set(mac_address, [...(byMac.get(mac_address) ?? []), ip_address]);
+    byMac.getOrInsert(mac_address, []).push(ip_address);
   return [...byMac].map(([mac, ips]) => [mac, ...ips].join(' '));
 }
 

@@ -50,8 +50,7 @@ export class ModelCache {
     for (const { id, kind, revision, updated_at_us } of stamps) {
       present.add(id);
       const stamp = `${revision} ${updated_at_us}`;
-      if (this.held.get(id)?.stamp !== stamp)
-        stale.set(kind as Kind, [...(stale.get(kind as Kind) ?? []), id]);
+      if (this.held.get(id)?.stamp !== stamp) stale.getOrInsert(kind as Kind, []).push(id);
     }
     const removed = [...this.held.keys()].filter((id) => !present.has(id));
     for (const id of removed) this.held.delete(id);

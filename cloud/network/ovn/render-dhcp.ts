@@ -24,8 +24,7 @@ export function renderDhcp(
 ): void {
   if (network['router:external']) return;
   const service = ports.find((port) => port.device_owner === 'network:distributed');
-  const known = held.get(desired) ?? new Map<string, Record<string, string>>();
-  held.set(desired, known);
+  const known = held.getOrInsertComputed(desired, () => new Map());
   for (const subnet of subnets) {
     if (!subnet.enable_dhcp) continue;
     const subject = { kind: 'subnet', id: subnet.id } as const;

@@ -28,7 +28,7 @@ export function renderGroups(desired: Desired, model: Model, tenancy: Tenancy): 
   );
   const members = new Map<string, Port[]>();
   for (const port of guarded)
-    for (const id of port.security_groups) members.set(id, [...(members.get(id) ?? []), port]);
+    for (const id of port.security_groups) members.getOrInsert(id, []).push(port);
   const rules = Map.groupBy(model.security_group_rule.values(), (rule) => rule.security_group_id);
   renderDrop(desired, guarded);
   for (const group of model.address_group.values()) renderAddresses(desired, group);

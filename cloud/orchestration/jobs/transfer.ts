@@ -25,9 +25,7 @@ function converted<T>(data: T, replace: (one: object) => unknown): T {
   const visit = (one: unknown, depth: number): unknown => {
     if (typeof one !== 'object' || one === null) return one;
     if (depth > levelsMax) throw tooDeep();
-    const result = known.get(one) ?? replace(one) ?? within(one, depth + 1);
-    known.set(one, result);
-    return result;
+    return known.getOrInsertComputed(one, () => replace(one) ?? within(one, depth + 1));
   };
   const within = (one: object, depth: number): object => {
     const items: unknown[] =

@@ -28,10 +28,10 @@ const isReady = (node: ResourceNode | undefined, revision: number): boolean =>
 const currents = new WeakMap<readonly ResourceNode[], ReadonlyMap<string, ResourceNode>>();
 
 export function currentOf<T extends ResourceNode>(nodes: readonly T[]): ReadonlyMap<string, T> {
-  const known =
-    currents.get(nodes) ??
-    new Map(nodes.filter((one) => one.isCurrent).map((one) => [one.name, one]));
-  currents.set(nodes, known);
+  const known = currents.getOrInsertComputed(
+    nodes,
+    () => new Map(nodes.filter((one) => one.isCurrent).map((one) => [one.name, one])),
+  );
   return known as ReadonlyMap<string, T>;
 }
 
@@ -73,7 +73,7 @@ export const isAllReady = (
   revision: number,
 ): boolean => {
   const current = currentOf(nodes);
-  return [...definitions.keys()].every((name) => isReady(current.get(name), revision));
+  return definitions.keys().every((name) => isReady(current.get(name), revision));
 };
 
 export const obsoleteResources = <T extends ResourceNode>(

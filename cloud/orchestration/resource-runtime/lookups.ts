@@ -133,9 +133,7 @@ export class Lookups {
   find(lookup: Lookup, named: string): Promise<string> {
     if (this.own.has(named)) return Promise.resolve(named);
     const key = `${lookup} ${named}`;
-    const known = this.known.get(key) ?? this.resolve(endpoints[lookup], named);
-    this.known.set(key, known);
-    return known;
+    return this.known.getOrInsertComputed(key, () => this.resolve(endpoints[lookup], named));
   }
 
   private async resolve(endpoint: Endpoint, named: string): Promise<string> {

@@ -20,9 +20,7 @@ export type Interfaces = ReadonlyMap<string, TemplateInterface | Unreadable>;
 const interfaceCache = new WeakMap<Files, Map<string, TemplateInterface | Unreadable>>();
 
 function interfacesIn(files: Files) {
-  const known = interfaceCache.get(files) ?? new Map<string, TemplateInterface | Unreadable>();
-  interfaceCache.set(files, known);
-  return known;
+  return interfaceCache.getOrInsertComputed(files, () => new Map());
 }
 
 export function cacheInterfaces(files: Files, interfaces: Interfaces): void {

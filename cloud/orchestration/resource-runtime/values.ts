@@ -90,9 +90,7 @@ export class StackValues {
   }
 
   liveOf(name: string): TypedResource {
-    const known = this.lives.get(name) ?? this.newLive(name);
-    this.lives.set(name, known);
-    return known;
+    return this.lives.getOrInsertComputed(name, () => this.newLive(name));
   }
 
   protected newLive(name: string): TypedResource {
@@ -127,12 +125,11 @@ export class StackValues {
     const [first, ...rest] = path;
     // Only group types use the rest of the path.
     const key = JSON.stringify([name, type.anyAttribute === true ? path : path.slice(0, 1)]);
-    const whole =
-      this.attributes.get(key) ??
-      (first === undefined
+    const whole = this.attributes.getOrInsertComputed(key, () =>
+      first === undefined
         ? allAttributesOf(type, resource)
-        : one(type, resource, textOf(first), rest));
-    this.attributes.set(key, whole);
+        : one(type, resource, textOf(first), rest),
+    );
     return select(await whole, rest, null);
   }
 }

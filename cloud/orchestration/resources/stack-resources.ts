@@ -131,7 +131,7 @@ function resourceIn({ records }: StackView, request: Request): ResourceRecord {
   const current = currentOf(records);
   // A resource can also be addressed by its physical id.
   const resource =
-    current.get(name) ?? [...current.values()].find(({ row }) => row.physical_id === name);
+    current.get(name) ?? current.values().find(({ row }) => row.physical_id === name);
   if (resource === undefined) throw notFound('Resource', name);
   return resource;
 }

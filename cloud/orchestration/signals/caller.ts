@@ -40,8 +40,7 @@ export function signalUrls(core: StackCore): (resourceId: string) => Promise<str
   return async (resourceId) => {
     const row = await findRow(core.db, 'stack_resource', { id: resourceId }, ['stack_id']);
     if (row === undefined) return undefined;
-    const loading = views.get(row.stack_id) ?? loadView(row.stack_id);
-    views.set(row.stack_id, loading);
+    const loading = views.getOrInsertComputed(row.stack_id, () => loadView(row.stack_id));
     const view = await loading;
     const resource = view?.records.find(({ id }) => id === resourceId);
     if (view === undefined || resource === undefined) return undefined;

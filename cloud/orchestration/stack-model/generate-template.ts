@@ -92,8 +92,7 @@ async function listAll(core: StackCore, projectId: string, token: string): Promi
   const lists = new Map<GeneratedKind, ValueMap[]>();
   for (const kind of generatedKinds) {
     const { path } = kind.from;
-    const answer = answers.get(path) ?? listed(kind);
-    answers.set(path, answer);
+    const answer = answers.getOrInsertComputed(path, () => listed(kind));
     lists.set(kind, await answer);
   }
   return lists;

@@ -38,9 +38,7 @@ const verdicts = perJob<string, Map<string, boolean>>();
 /** Whether the whole text matches. The pattern has Python's syntax. */
 export function matches(pattern: string, text: string): boolean {
   const known = verdicts(pattern, () => new Map());
-  const verdict = known.get(text) ?? match(pattern, text);
-  known.set(text, verdict);
-  return verdict;
+  return known.getOrInsertComputed(text, () => match(pattern, text));
 }
 
 function match(pattern: string, text: string): boolean {

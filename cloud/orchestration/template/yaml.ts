@@ -101,9 +101,7 @@ export function parseYaml(source: string, reading: YamlOptions = {}): ParsedText
   const { what = 'template', edition = newestEdition } = reading;
   const known = parsers(source, () => new Map());
   const key = `${what} ${edition}`;
-  const parsed = known.get(key) ?? parsedText(source, what, edition);
-  known.set(key, parsed);
-  return parsed;
+  return known.getOrInsertComputed(key, () => parsedText(source, what, edition));
 }
 
 function parsedText(source: string, what: string, edition: Edition): ParsedText {

@@ -12,6 +12,7 @@ import type { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { Failure, type Net } from '#common';
 import { startDaemon } from '#common/system/daemon';
+import { openDescriptor } from '#common/system/descriptor';
 import { ensureTunAccess } from '#common/system/tun-device';
 import type { GuestDisk, GuestSpec } from '../driver.ts';
 import { guestUser } from '../guest-user.ts';
@@ -101,24 +102,20 @@ function dropping(user: number, accelerator: QemuLaunch['accelerator']): string[
 }
 
 export async function connectToGuest(path: string, net: Net): Promise<Socket> {
-  const handle = fs.openSync(path, pathOnly | fs.constants.O_NOFOLLOW);
-  try {
-    const stats = fs.fstatSync(handle);
-    if (!stats.isSocket() || stats.uid !== fs.statSync(dirname(path)).uid)
-      throw new Failure(
-        'denied',
-        'not-the-guests',
-        "A socket of the server's QEMU process has the wrong type or owner. Hard reboot the server",
-      );
-    const socket = net.connect({ path: `/proc/self/fd/${handle}` });
-    await new Promise<void>((resolve, reject) => {
-      socket.once('connect', resolve);
-      socket.once('error', reject);
-    });
-    return socket;
-  } finally {
-    fs.closeSync(handle);
-  }
+  using handle = openDescriptor(path, pathOnly | fs.constants.O_NOFOLLOW);
+  const stats = fs.fstatSync(handle.fd);
+  if (!stats.isSocket() || stats.uid !== fs.statSync(dirname(path)).uid)
+    throw new Failure(
+      'denied',
+      'not-the-guests',
+      "A socket of the server's QEMU process has the wrong type or owner. Hard reboot the server",
+    );
+  const socket = net.connect({ path: `/proc/self/fd/${handle.fd}` });
+  await new Promise<void>((resolve, reject) => {
+    socket.once('connect', resolve);
+    socket.once('error', reject);
+  });
+  return socket;
 }
 
 /** Lets the guest's process write to one of our sockets or files in its folder. */

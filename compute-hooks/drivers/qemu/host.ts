@@ -93,9 +93,9 @@ export class QemuHost {
   private async probe(accelerator: Accelerator): Promise<ProbedCpus> {
     const { clock, cpu = hostModel } = this.options;
     const key = `${this.version} ${accelerator}`;
-    const probing =
-      this.probes.get(key) ?? probeCapabilities({ program: this.program, accelerator, clock }, cpu);
-    this.probes.set(key, probing);
+    const probing = this.probes.getOrInsertComputed(key, () =>
+      probeCapabilities({ program: this.program, accelerator, clock }, cpu),
+    );
     try {
       return await probing;
     } catch (error) {

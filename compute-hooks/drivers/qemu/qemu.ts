@@ -229,8 +229,7 @@ export class Qemu implements Hypervisor {
   private async find(id: string): Promise<Monitor | undefined> {
     const known = this.monitors.get(id);
     if (known !== undefined && !known.isOver) return known;
-    const pending = this.connecting.get(id) ?? this.connect(id);
-    this.connecting.set(id, pending);
+    const pending = this.connecting.getOrInsertComputed(id, () => this.connect(id));
     try {
       return await pending;
     } finally {

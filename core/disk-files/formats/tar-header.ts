@@ -49,7 +49,7 @@ export function overridesOf(type: string, data: Buffer): Overrides | undefined {
   const overrides = {
     ...(name !== undefined && { name }),
     ...(size !== undefined && { bytes: Number(size) }),
-    ...([...records.keys()].some((key) => key.startsWith('GNU.sparse.')) && { isSparse: true }),
+    ...(records.keys().some((key) => key.startsWith('GNU.sparse.')) && { isSparse: true }),
   };
   // Readers disagree about a name or size for all members.
   return type === 'g' && Object.keys(overrides).length > 0 ? undefined : overrides;

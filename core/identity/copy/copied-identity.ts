@@ -58,8 +58,7 @@ export class CopiedIdentity implements Facts {
         continue;
       }
       this.named.delete(kind);
-      const byKey = this.rows.get(kind) ?? new Map<string, readonly object[]>();
-      this.rows.set(kind, byKey);
+      const byKey = this.rows.getOrInsertComputed(kind, () => new Map());
       if (rows.length === 0) byKey.delete(key);
       else byKey.set(key, rows);
     }
@@ -105,8 +104,7 @@ export class CopiedIdentity implements Facts {
   /** By the present name, or the one before a join of regions, in all domains. */
   async findNamed(kind: 'user' | 'project' | 'role', name: string) {
     const all = () => [...(this.rows.get(kind)?.values() ?? [])].flat() as Fact<typeof kind>[];
-    const named = this.named.get(kind) ?? Map.groupBy(all(), (row) => row.name);
-    this.named.set(kind, named);
+    const named = this.named.getOrInsertComputed(kind, () => Map.groupBy(all(), (row) => row.name));
     const former = (await this.find('former_name', [name])).filter((row) => row.kind === kind);
     const ids = [...(named.get(name) ?? []), ...former].map(({ id }) => id);
     const rows = await this.find(kind, ids);
@@ -129,8 +127,6 @@ export class CopiedIdentity implements Facts {
   private async publicKey(kid: string): Promise<KeyObject | undefined> {
     const row = await findFact(this, 'token_key', kid);
     if (row === undefined) return undefined;
-    const key = this.publicKeys.get(row) ?? publicKeyOf(JSON.parse(row.public_key));
-    this.publicKeys.set(row, key);
-    return key;
+    return this.publicKeys.getOrInsertComputed(row, () => publicKeyOf(JSON.parse(row.public_key)));
   }
 }

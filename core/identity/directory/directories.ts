@@ -74,10 +74,9 @@ export class Directories {
   async refresh(domainId: string): Promise<void> {
     const seenMs = this.seenAtMs.get(domainId) ?? Number.NEGATIVE_INFINITY;
     if (this.core.clock.monotonicMs() - seenMs < freshMs) return;
-    const copying =
-      this.refreshing.get(domainId) ??
-      this.copyAll(domainId).finally(() => this.refreshing.delete(domainId));
-    this.refreshing.set(domainId, copying);
+    const copying = this.refreshing.getOrInsertComputed(domainId, () =>
+      this.copyAll(domainId).finally(() => this.refreshing.delete(domainId)),
+    );
     await copying;
   }
 

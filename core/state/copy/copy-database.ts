@@ -24,7 +24,7 @@ export async function copyDatabase(
     opened.defer(() => store.close());
     return store;
   };
-return await copyTables(await open('source'), await open('target'));
+  return await copyTables(await open('source'), await open('target'));
 }
 
 export async function copyTables(source: TableStore, target: TableStore): Promise<CopyReport> {

@@ -131,8 +131,10 @@ export class PostgresEngine implements Engine {
   /** Serializes by name within the process, so that waiters hold no connection. */
   private async queued<T>(name: string, work: () => Promise<T>): Promise<T> {
     const { waitingMax, transactionTimeoutMs } = this.options.settings;
-    const gate = this.queues.get(name) ?? new Gate({ name, inFlightMax: 1, waitingMax });
-    this.queues.set(name, gate);
+    const gate = this.queues.getOrInsertComputed(
+      name,
+      () => new Gate({ name, inFlightMax: 1, waitingMax }),
+    );
     await enterInTime(gate, transactionTimeoutMs);
     try {
       return await work();

@@ -56,7 +56,7 @@ export class AutomaticDrain {
     const before = (shared.get(weightsKey) ?? {}) as Weights;
     const isQuiet =
       Object.keys(before).length === 0 &&
-      [...membership.devices.values()].every(({ contact }) => contact?.isResponsive !== false);
+      membership.devices.values().every(({ contact }) => contact?.isResponsive !== false);
     if (isQuiet || !leadership.isLeading() || !hasQuorum(peers)) {
       this.seen.clear();
       this.lines = new Map();

@@ -86,10 +86,10 @@ export class ControllerClient {
       get: async (hasLeft) => {
         const controller = await this.find('listening', controllerWaitMs, hasLeft);
         if (controller === mesh.self.name) return local.get(hasLeft);
-        const forwarder =
-          forwarders.get(controller) ?? new Forwarder(() => this.connect(controller, name));
-        forwarders.set(controller, forwarder);
-        return forwarder;
+        return forwarders.getOrInsertComputed(
+          controller,
+          () => new Forwarder(() => this.connect(controller, name)),
+        );
       },
     };
   }
@@ -97,8 +97,7 @@ export class ControllerClient {
   /** Concurrent requests share one probe. */
   private probe(controller: string, readiness: Readiness): Promise<boolean> {
     const key = `${controller} ${readiness}`;
-    const probe =
-      this.probes.get(key) ??
+    return this.probes.getOrInsertComputed(key, () =>
       this.core.mesh
         .of<ProbeCalls>(controller, 'controller')
         .isReady(readiness)
@@ -106,8 +105,7 @@ export class ControllerClient {
           if (isFailure(error, 'unreachable')) return false;
           throw error;
         })
-        .finally(() => this.probes.delete(key));
-    this.probes.set(key, probe);
-    return probe;
+        .finally(() => this.probes.delete(key)),
+    );
   }
 }

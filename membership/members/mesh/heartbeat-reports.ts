@@ -31,7 +31,7 @@ export class HeartbeatReports {
   }
 
   needsPace(): boolean {
-    return [...this.parts.values()].some((part) => part.needsPace?.() === true);
+    return this.parts.values().some((part) => part.needsPace?.() === true);
   }
 
   read(member: string, reports: Reports | undefined, sentMs: number): void {

@@ -221,7 +221,7 @@ export class Mesh implements Peers {
   }
 
   private findById(id: string): Peer | undefined {
-    return [...this.others.values()].find(({ member }) => member.id === id);
+    return this.others.values().find(({ member }) => member.id === id);
   }
 
   /** A link that flaps, or that only one side can open, counts as broken and is avoided. */

@@ -45,12 +45,7 @@ export interface BucketRights {
 const known = new WeakMap<Container, BucketRights>();
 
 export function rightsOf(container: Container): BucketRights {
-  let rights = known.get(container);
-  if (rights === undefined) {
-    rights = parseRights(container);
-    known.set(container, rights);
-  }
-  return rights;
+  return known.getOrInsertComputed(container, () => parseRights(container));
 }
 
 /** The bucket as it would be with only some statements of its policy. */

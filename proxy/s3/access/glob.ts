@@ -33,8 +33,7 @@ const efforts = new WeakMap<object, MatchBudget>();
 
 /** Each key of a bulk request adds an ordinary policy's cost, so only expensive ones run out. */
 export function matchBudgetOf(request: object): MatchBudget {
-  const effort = efforts.get(request) ?? new MatchBudget();
-  efforts.set(request, effort);
+  const effort = efforts.getOrInsertComputed(request, () => new MatchBudget());
   effort.steps = Math.min(stepsMax, Math.max(effort.steps, 0) + stepsPerDecision);
   return effort;
 }

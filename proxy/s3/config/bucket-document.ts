@@ -51,11 +51,7 @@ const parsedDocuments = new WeakMap<Container, Map<string, unknown>>();
 export function documentOf<T>(document: BucketDocument<T>, container: Container): T | undefined {
   const inner = container.system[document.field];
   if (inner === undefined) return undefined;
-  let known = parsedDocuments.get(container);
-  if (known === undefined) {
-    known = new Map();
-    parsedDocuments.set(container, known);
-  }
+  const known = parsedDocuments.getOrInsertComputed(container, () => new Map());
   if (!known.has(document.field)) known.set(document.field, document.parse(parseStoredXml(inner)));
   const value: unknown = known.get(document.field);
   // Only `parse` of the same document puts anything under this name.

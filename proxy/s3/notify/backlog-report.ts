@@ -82,9 +82,9 @@ export class BacklogReport {
       const error = hasTarget(target)
         ? ofTarget.find((queue) => queue.error !== undefined)?.error
         : 'The target is not configured, and its events are discarded after a day';
-      const job =
-        this.jobs.get(target) ?? trackJob(this.log, { name, subject: `target ${target}` });
-      this.jobs.set(target, job);
+      const job = this.jobs.getOrInsertComputed(target, () =>
+        trackJob(this.log, { name, subject: `target ${target}` }),
+      );
       job.report({ done: size, unit: 'events waiting', pausedBecause: error });
       this.backlog.set({ target }, size);
       if (error === undefined) reportSuccess(this.log, deliveryTo(target));

@@ -54,8 +54,9 @@ export function startTimeUs({ system }: Container, rule: ReplicationRule): numbe
 export function formerRules(container: Container): readonly Selection[] {
   const stored = container.system[formerField];
   if (stored === undefined) return [];
-  const former: readonly Selection[] = parsedFormer.get(container) ?? JSON.parse(stored);
-  parsedFormer.set(container, former);
+  const former: readonly Selection[] = parsedFormer.getOrInsertComputed(container, () =>
+    JSON.parse(stored),
+  );
   return former;
 }
 

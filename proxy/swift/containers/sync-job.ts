@@ -37,10 +37,10 @@ export function startSyncJob(services: SwiftServices, random: Random): RunningJo
     const job = jobOf(services, random, container);
     if (job === undefined) return [];
     const { origin } = new URL(job.target.url);
-    const gate =
-      gates.get(origin) ??
-      new Gate({ name: origin, inFlightMax: clusterInFlightMax, waitingMax: 10_000 });
-    gates.set(origin, gate);
+    const gate = gates.getOrInsertComputed(
+      origin,
+      () => new Gate({ name: origin, inFlightMax: clusterInFlightMax, waitingMax: 10_000 }),
+    );
     return [
       {
         key: hash('md5', job.target.url),

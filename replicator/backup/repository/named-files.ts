@@ -52,8 +52,11 @@ export async function* namedFiles(
     for (const [key, { body }] of entries)
       if (body !== undefined && isOwn(body.file))
         for (const file of filesOf(body)) {
-          const named = files.get(file.path) ?? { ...file, what: describeVersion(key), bodies: [] };
-          files.set(file.path, named);
+          const named = files.getOrInsertComputed(file.path, () => ({
+            ...file,
+            what: describeVersion(key),
+            bodies: [],
+          }));
           named.bodies.push(body);
         }
     return { files: [...ofIndex(leaf), ...files.values()], entries };

@@ -227,7 +227,7 @@ export class BackupSource implements ImportSource {
   }
 }
 
-const latestOf = (history: History) => [...history.values()].find(({ isLatest }) => isLatest);
+const latestOf = (history: History) => history.values().find(({ isLatest }) => isLatest);
 
 /** The versions whose successors do not show when they became noncurrent, as after a rollback. */
 function undatedIn(name: string, history: History): [string, Version][] {

@@ -49,8 +49,12 @@ export function fragmentDigests(
       const { index } = fragmentOf(id);
       const key = `${partition} ${code.k} ${code.m} ${index}`;
       const location = { device: peer.device, partition, index };
-      const entry = entries.get(key) ?? { ...location, ...code, count: 0, digest: 0 };
-      entries.set(key, entry);
+      const entry = entries.getOrInsertComputed(key, () => ({
+        ...location,
+        ...code,
+        count: 0,
+        digest: 0,
+      }));
       entry.count += 1;
       entry.digest =
         (entry.digest + hash * 2 ** 16 + Number.parseInt(id.slice(20, 32), 16)) % digestModulus;

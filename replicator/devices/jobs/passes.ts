@@ -257,7 +257,7 @@ export class Passes {
       return;
     this.statesPolledMs = nowMs;
     void fetchStatuses(layout).then((statuses) => {
-      const isRefilling = [...statuses.values()].some(({ refilling }) => refilling === true);
+      const isRefilling = statuses.values().some(({ refilling }) => refilling === true);
       const hasChanged = pass.isFilling ? statesOf(layout, statuses) !== pass.states : isRefilling;
       if (this.current !== pass || !hasChanged) return;
       this.isOutdated = true;

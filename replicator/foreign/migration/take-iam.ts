@@ -179,7 +179,7 @@ async function takeGroup(parts: IamParts, group: string): Promise<string | strin
     (await api.change({ method: 'PUT', path: adminPath('set-group-status', { group, status }) }));
   if (refusal !== undefined) return refusal;
   const left = await attach(parts, { group }, policies);
-  const denying = [...left.keys()].find((policy) => denies(parts, policy));
+  const denying = left.keys().find((policy) => denies(parts, policy));
   if (denying === undefined) return lacking(left);
   return `It has no members, because it lacks the policy ${denying}, which denies something.`;
 }
@@ -199,7 +199,7 @@ async function takeUser(parts: IamParts, accessKey: string, user: MinioUser) {
   if (refusal !== undefined) return refusal;
   const left = await attach(parts, { user: accessKey }, user.policies);
   const notes = lacking(left);
-  let lacksDeny = [...left.keys()].some((policy) => denies(parts, policy));
+  let lacksDeny = left.keys().some((policy) => denies(parts, policy));
   for (const [group, { policies, isEnabled }] of groupsOf(iam, accessKey)) {
     const why = ledger.isTaken('group', group)
       ? await addMembers(api, group, [accessKey])

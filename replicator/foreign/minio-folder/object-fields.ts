@@ -30,7 +30,7 @@ export function findObstacle({ internal }: XlObject): Obstacle | undefined {
   const encryption = 'server-side-encryption-';
   if (has(`${encryption}sealed-key`))
     return { what: "is encrypted with its client's key (SSE-C)", isServedByMinio: false };
-  if ([...internal.keys()].some((name) => name.startsWith(internalPrefix + encryption)))
+  if (internal.keys().some((name) => name.startsWith(internalPrefix + encryption)))
     return { what: 'is encrypted with a key of the KMS', isServedByMinio: true };
   if (has('compression')) return { what: 'is compressed', isServedByMinio: true };
   if (String(internal.get(`${internalPrefix}transition-status`)) === 'complete')

@@ -54,8 +54,10 @@ export function sourceOpener(
     const parts = { name: request.source, settings, clock, random };
     const http = new SourceHttp(parts, request.signal);
     if (settings.endpoint !== undefined) return new S3Source(http, request.bucket);
-    const session = sessions.get(settings) ?? new SwiftSession(new SourceHttp(parts));
-    sessions.set(settings, session);
+    const session = sessions.getOrInsertComputed(
+      settings,
+      () => new SwiftSession(new SourceHttp(parts)),
+    );
     return new SwiftSource(http, session, request);
   };
 }

@@ -46,9 +46,7 @@ function listingOnce(containers: Service['containers']): Service['containers'] {
     open: (account, name) => containers.open(account, name),
     list: (container, request) => {
       const key = JSON.stringify([container.name, request]);
-      const page = pages.get(key) ?? containers.list(container, request);
-      pages.set(key, page);
-      return page;
+      return pages.getOrInsertComputed(key, () => containers.list(container, request));
     },
   };
 }

@@ -80,8 +80,9 @@ async function* compareWith(parts: CompareParts, projectIds: readonly string[]):
         hasAttachment: (id) => volumes.hasAttachment(id),
         foundAttachments: (server) => volumes.recoveredAttachments(server),
         findAttached: async (projectId, attachmentId) => {
-          const index = attached.get(projectId) ?? attachmentsOf(gateway, projectId);
-          attached.set(projectId, index);
+          const index = attached.getOrInsertComputed(projectId, () =>
+            attachmentsOf(gateway, projectId),
+          );
           return (await index).get(attachmentId);
         },
       }),

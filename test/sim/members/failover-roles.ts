@@ -42,7 +42,7 @@ export class FailoverRoles {
     const { core, clock, role, name } = member;
     const { mesh: peers, reports } = core;
     const { leadership } = role;
-    this.opened.defer(member);
+    this.opened.add(member);
     const shared = { get: (key: string) => (key === virtualIpKey ? '10.0.0.200' : undefined) };
     const common = { peers, shared, context: { clock, log } };
     const address = {

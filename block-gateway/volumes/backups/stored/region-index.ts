@@ -78,8 +78,7 @@ export function encodeIndex(index: RegionIndex): Buffer {
   const extents: number[] = [];
   let end = 0;
   for (const { start, sectors, pack, at } of index) {
-    const known = packs.get(pack) ?? { number: packs.size, end: 0 };
-    packs.set(pack, known);
+    const known = packs.getOrInsertComputed(pack, () => ({ number: packs.size, end: 0 }));
     extents.push(start - end, sectors, known.number, at - known.end);
     end = start + sectors;
     known.end = at + sectors;

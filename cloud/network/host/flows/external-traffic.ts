@@ -73,8 +73,10 @@ export class ExternalTrafficCounter {
     for (const bridge of this.bridges) {
       const text = await run('ovs-ofctl', ['--no-names', 'dump-flows', bridge]);
       for (const [, bytes, , end, who = ''] of text.matchAll(countingFlow)) {
-        const sum = counters.get(who) ?? { incomingBytes: 0, outgoingBytes: 0 };
-        counters.set(who, sum);
+        const sum = counters.getOrInsertComputed(who, () => ({
+          incomingBytes: 0,
+          outgoingBytes: 0,
+        }));
         sum[end === 'src' ? 'outgoingBytes' : 'incomingBytes'] += Number(bytes);
       }
     }

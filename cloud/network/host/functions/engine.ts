@@ -25,8 +25,10 @@ export class FunctionEngine {
 
   assign(assignment: Assignment): void {
     if (this.isClosed) return;
-    const instance = this.instances.get(assignment.id) ?? new Instance(this.parts, assignment);
-    this.instances.set(assignment.id, instance);
+    const instance = this.instances.getOrInsertComputed(
+      assignment.id,
+      () => new Instance(this.parts, assignment),
+    );
     instance.assign(assignment);
   }
 

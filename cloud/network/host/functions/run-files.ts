@@ -17,16 +17,12 @@ async function pinned<T>(
   use: (path: string) => Promise<T>,
 ): Promise<T> {
   const [first, ...rest] = name.split('/');
-  const handle = await open(`${folder}/${first}`, pathOnly | constants.O_NOFOLLOW);
-  try {
-    const stats = await handle.stat();
-    if (stats.isSymbolicLink() || stats.isFIFO())
-      throw new Failure('corrupt', 'function-file', `The daemon's ${name} is a link or a pipe`);
-    const path = `/proc/self/fd/${handle.fd}`;
-    return await (rest.length === 0 ? use(path) : pinned(path, rest.join('/'), use));
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(`${folder}/${first}`, pathOnly | constants.O_NOFOLLOW);
+  const stats = await handle.stat();
+  if (stats.isSymbolicLink() || stats.isFIFO())
+    throw new Failure('corrupt', 'function-file', `The daemon's ${name} is a link or a pipe`);
+  const path = `/proc/self/fd/${handle.fd}`;
+  return await (rest.length === 0 ? use(path) : pinned(path, rest.join('/'), use));
 }
 
 export async function openIn(folder: string, name: string): Promise<FileHandle | undefined> {

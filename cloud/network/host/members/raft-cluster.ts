@@ -165,7 +165,7 @@ export class RaftCluster {
   private async kickStale({ voters }: RaftPlan, states: States): Promise<boolean> {
     for (const { name: database, raft } of databases) {
       const statusOf = (name: string) => states.get(name)?.status[database];
-      const leader = [...states.keys()].find((name) => statusOf(name)?.isLeader === true) ?? '';
+      const leader = states.keys().find((name) => statusOf(name)?.isLeader === true) ?? '';
       const status = statusOf(leader);
       if (status === undefined) continue;
       const ids = new Map(voters.map((one) => [addressOf(one, raft), statusOf(one.name)?.id]));
@@ -176,7 +176,7 @@ export class RaftCluster {
     }
     // The leader may be a stopped member whose daemons still run, so a follower's report counts.
     return databases.every(({ name }) =>
-      [...states.values()].some(({ status }) => status[name]?.isConnected === true),
+      states.values().some(({ status }) => status[name]?.isConnected === true),
     );
   }
 

@@ -68,7 +68,7 @@ function checkEntry(entry: ValueMap, path: Path): void {
 
 /** A misspelled `restricted_actions` would otherwise map a type, and protect nothing. */
 function checkMapping(name: string, value: Value, path: Path): void {
-  const isKeyword = [...lists.values()].some(({ words }) => words.includes(textOf(value)));
+  const isKeyword = lists.values().some(({ words }) => words.includes(textOf(value)));
   if (value === null || (typeof value === 'string' && !isKeyword)) return;
   throw withErrorPath(
     problem(

@@ -94,8 +94,7 @@ async function readWindow(
     if (page.more) next = nameOf(page.stoppedAfter ?? rows.at(-1)?.sort ?? from);
     for (const row of rows) {
       const name = nameOf(row.sort);
-      const ofName = byName.get(name) ?? [[], [], []];
-      byName.set(name, ofName);
+      const ofName = byName.getOrInsertComputed(name, () => [[], [], []]);
       ofName[at]?.push(row);
     }
   }

@@ -129,9 +129,10 @@ export class ContentSender {
   }
 
   private async within<T>(name: string, bytes: number, work: () => Promise<T>): Promise<T> {
-    const window =
-      this.windows.get(name) ?? new Gate({ name, inFlightMax: windowBytes, waitingMax });
-    this.windows.set(name, window);
+    const window = this.windows.getOrInsertComputed(
+      name,
+      () => new Gate({ name, inFlightMax: windowBytes, waitingMax }),
+    );
     try {
       return await window.within(work, bytes);
     } finally {

@@ -93,7 +93,7 @@ export class Shipper {
     // Invariant: a peer gets the delete marker of a lifecycle rule before it deletes the version
     // that the rule expired. If the peer had neither and its clock were slow, its next write would
     // get an earlier stamp than the marker, and be hidden by it.
-    if (![...failures.keys()].some(({ row }) => row && judgementOf(row)))
+    if (!failures.keys().some(({ row }) => row && judgementOf(row)))
       await inParallel(last, versionsInFlightMax, send);
     if (failures.size > 0) throw failures.values().next().value;
     return held;

@@ -93,9 +93,7 @@ class Evaluation {
     const value = (index: number): Value => {
       const one = all[index];
       if (one === undefined) throw problem(`No function "${name}" matches supplied arguments`);
-      const result = known.get(index) ?? this.of(one, item);
-      known.set(index, result);
-      return result;
+      return known.getOrInsertComputed(index, () => this.of(one, item));
     };
     if (safe && value(0) === null) return null;
     const about = (index: number, of: Value): Value => {

@@ -271,7 +271,7 @@ const combining: readonly Overload[] = [
     'zipLongest',
     { collections: rest(collection), keywords },
     ({ collections: all, keywords: named }) => {
-      const odd = [...named.keys()].find((name) => name !== 'default');
+      const odd = named.keys().find((name) => name !== 'default');
       if (odd !== undefined) throw problem(`"zipLongest" has no parameter "${odd}"`);
       return zipped(all, Math.max(...all.map((one) => one.length)), named.get('default') ?? null);
     },
