@@ -187,6 +187,8 @@ export interface MoveRowsRequest {
   /** Exclusive start. Empty for the first page. */
   readonly after: string;
   readonly limit: number;
+  /** The most rows that move concurrently. */
+  readonly atOnceMax: number;
   readonly place: (sort: string) => { readonly from: string; readonly to: string };
   /** Tombstones older than the start of the move are not moved. */
   readonly deletedSinceUs: number;

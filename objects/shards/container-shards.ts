@@ -1,6 +1,6 @@
 /** The sharding interface for operators and background workers. */
 
-import type { BackgroundWork, ThreadCalls } from '#common';
+import { type BackgroundWork, sumOf, type ThreadCalls } from '#common';
 import type { Tables } from '#quorum';
 import type { Container } from '../containers/container-service.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
@@ -34,8 +34,8 @@ export interface ContainerShards {
   moving(): Promise<readonly ShardState[]>;
   /** Local counters; reads no rows. */
   progress(): { readonly containersMoving: number; readonly rowsMoved: number };
-  /** Whether a worker of this process has read or written objects since the last call. */
-  hadRequests(): Promise<boolean>;
+  /** Follows a step of `work`. Adapts its pace to this process's clients, and says whether to rest. */
+  yieldsToClients(): Promise<boolean>;
   readonly work: BackgroundWork;
   /** For a worker that does not run `work`: requests resharding, but moves no rows. */
   readonly watch: BackgroundWork;
@@ -52,11 +52,11 @@ export function createContainerShards(
   parts: ContainerShardsParts,
 ): ContainerShards & Pick<ShardPlanner, 'noteWrite' | 'noteRequest'> {
   const { tables, maps, threads } = parts;
-  let hadRequests = false;
-  threads.offer('had requests', () => {
-    const had = hadRequests;
-    hadRequests = false;
-    return had;
+  let requests = 0;
+  threads.offer('take requests', () => {
+    const taken = requests;
+    requests = 0;
+    return taken;
   });
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
   const planner = new ShardPlanner({ ...parts, mover, workers: threads });
@@ -77,7 +77,11 @@ export function createContainerShards(
       return states;
     },
     progress: () => ({ containersMoving: planner.moves.count, rowsMoved: mover.rowsMoved }),
-    hadRequests: async () => (await threads.callAll<boolean>('had requests', [])).includes(true),
+    yieldsToClients: async () => {
+      const served = sumOf(await threads.callAll<number>('take requests', []));
+      mover.noteRequests(served);
+      return served > 0 && !mover.isPreparing;
+    },
     work: {
       name: 'container-shards',
       job: 'resharding',
@@ -95,7 +99,7 @@ export function createContainerShards(
       },
     },
     noteRequest: (id, map) => {
-      hadRequests = true;
+      requests += 1;
       planner.noteRequest(id, map);
     },
     noteWrite: (id) => planner.noteWrite(id),

@@ -12,6 +12,7 @@ import type { Tables } from '#quorum';
 import type { CacheInvalidations } from '../epochs/cache-invalidations.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
+import { nextPace, paceAlone } from './move-pace.ts';
 import {
   decodeShardRow,
   encodeShardRow,
@@ -42,7 +43,6 @@ export interface MoverParts {
 const patience = 2.1;
 /** How long a fence waits for writes in flight. It is safe to raise without them. */
 const drainMsMax = 5_000;
-const pageRows = 1_000;
 /** How long one container's rows are moved before the next container's turn. */
 const turnMs = 200;
 /** How long a deletion may have been in flight when the move began. */
@@ -62,6 +62,10 @@ interface Seen {
 export class ShardMover {
   /** Counted since this process started. */
   rowsMoved = 0;
+  /** A step of this round has left a move before `carry`, where every write costs several. */
+  isPreparing = false;
+  private pace = paceAlone;
+  private rowsAtPacing = 0;
   private readonly parts: MoverParts;
   private before = new Map<string, Seen>();
   private now = new Map<string, Seen>();
@@ -74,6 +78,13 @@ export class ShardMover {
   beginRound(): void {
     this.before = this.now;
     this.now = new Map();
+    this.isPreparing = false;
+  }
+
+  /** Sets the pace from the clients' requests since the last call. */
+  noteRequests(requests: number): void {
+    this.pace = nextPace(this.pace, { requests, rows: this.rowsMoved - this.rowsAtPacing });
+    this.rowsAtPacing = this.rowsMoved;
   }
 
   /** Keeps the observation of a container that has no turn in this round. */
@@ -92,6 +103,7 @@ export class ShardMover {
     if (move?.step === 'carry') return (seen.isOurs || isStalled) && this.carry(row, move, signal);
     await this.fence(row);
     await this.change(row, (map, versionUs) => nextStep(this.noteFence(map), versionUs));
+    this.isPreparing ||= move?.step !== 'seal';
     return true;
   }
 
@@ -130,7 +142,7 @@ export class ShardMover {
           for (let after: string | undefined = ''; after !== undefined;) {
             signal.throwIfAborted();
             const way = wayOf(table, id, left, map.now);
-            const page = { ...way, after, deletedSinceUs: Infinity };
+            const page = { ...way, ...this.pace, after, deletedSinceUs: Infinity };
             ({ after } = await this.parts.tables.carry(page));
           }
   }
@@ -173,6 +185,7 @@ export class ShardMover {
     const table = objects === undefined ? versionTable : objectTable;
     const carried = await this.parts.tables.carry({
       ...wayOf(table, row.id, row.map.now, move.to),
+      ...this.pace,
       after: objects ?? versions ?? '',
       deletedSinceUs: move.startedUs - underWayUs,
     });
@@ -235,7 +248,7 @@ function wayOf(table: string, id: string, from: ShardSet, to: ShardSet) {
     const name = nameIn(table, sort);
     return { from: partitionOf(id, from, name), to: partitionOf(id, to, name) };
   };
-  return { table, leaving: partitionsOf(id, from), limit: pageRows, place };
+  return { table, leaving: partitionsOf(id, from), place };
 }
 
 function isCarried({ after }: ShardMove): boolean {

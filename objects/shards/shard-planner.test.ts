@@ -1,6 +1,6 @@
 /** Containers are split as they grow and merged as they shrink. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
@@ -134,4 +134,20 @@ test('many shard maps are not listed at each step, and the cursor survives a res
   const restarted = start();
   while ((await restarted.shards.work.step(signal)) === 'busy');
   expect(visits).toBe(250);
+});
+
+test('beside clients, a move rests only once rows move, and has few of them in flight', async () => {
+  const { cluster, start, signal } = open();
+  const carry = vi.spyOn(cluster.tables, 'carry');
+  const { containers, objects, shards } = start();
+  const { container } = await containers.create(place);
+  await shards.spread(container, 2);
+  const rests: boolean[] = [];
+  do {
+    await objects.put({ container, name: 'one', body: Buffer.from('x') });
+    await shards.work.step(signal);
+    rests.push(await shards.yieldsToClients());
+  } while ((await shards.moving()).length > 0);
+  expect(rests).toEqual([false, false, true, true]);
+  expect(new Set(carry.mock.calls.map(([{ atOnceMax }]) => atOnceMax))).toEqual(new Set([16]));
 });

@@ -8,9 +8,6 @@ import { checkHeadroom } from './check-headroom.ts';
 import { isMoved } from './moved-mark.ts';
 import type { RowMover } from './row-mover.ts';
 
-/** Each row waits for two syncs in sequence. With less concurrency, clients outpace the move. */
-const atOnceMax = 128;
-
 export async function moveRows(
   scan: (request: ScanRequest) => Promise<QuorumPage>,
   core: Core,
@@ -18,7 +15,7 @@ export async function moveRows(
   request: MoveRowsRequest,
 ): Promise<MovedRowsPage> {
   const { hasher } = core;
-  const { table, after, place, deletedSinceUs } = request;
+  const { table, after, place, deletedSinceUs, atOnceMax } = request;
   const page = await scan({
     table,
     partition: '',

@@ -57,7 +57,7 @@ class Follower {
 async function carryAll({ tables }: Cluster): Promise<void> {
   const place = () => ({ from: 'p', to: 'q' });
   const request = { table: ref.table, leaving: ['p'], after: '', limit: 10, deletedSinceUs: 0 };
-  await tables.carry({ ...request, place });
+  await tables.carry({ ...request, atOnceMax: 128, place });
 }
 
 async function move(

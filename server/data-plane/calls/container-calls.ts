@@ -64,13 +64,13 @@ const restMsMax = 2_000;
 
 /** Moves rows without rest while no client is served, and otherwise for half of the time. */
 export function yieldingToClients(
-  { work, hadRequests }: Pick<ObjectService['shards'], 'work' | 'hadRequests'>,
+  { work, yieldsToClients }: Pick<ObjectService['shards'], 'work' | 'yieldsToClients'>,
   clock: Clock,
 ): BackgroundWork {
   const step: BackgroundWork['step'] = async (signal) => {
     const startedMs = clock.monotonicMs();
     const outcome = await work.step(signal);
-    if (outcome === 'busy' && (await hadRequests()))
+    if (outcome === 'busy' && (await yieldsToClients()))
       await clock.sleep(Math.min(clock.monotonicMs() - startedMs, restMsMax), signal);
     return outcome;
   };

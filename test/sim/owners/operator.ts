@@ -28,7 +28,9 @@ export async function moveRow(mesh: Mesh, clients: RowClients): Promise<void> {
   while (clients.step < movedStep) {
     await mesh.time.sleep(mesh.random.unit() * 20);
     if (clients.step === movedStep - 1)
-      await repeat(mesh, (tables) => tables.carry({ ...rows, place: () => ({ from, to }) }));
+      await repeat(mesh, (tables) =>
+        tables.carry({ ...rows, atOnceMax: 128, place: () => ({ from, to }) }),
+      );
     const fence = { scope: 'c', epoch: ++clients.step };
     await repeat(mesh, (tables) => tables.raiseFence(fence, over));
   }
