@@ -4,6 +4,7 @@ import type {
   Address,
   Clock,
   Logger,
+  MemoryBudget,
   Metrics,
   Net,
   Random,
@@ -55,6 +56,7 @@ export interface ObjectListenerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly memoryBudget: MemoryBudget;
   readonly requests?: RequestRecorder | undefined;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;
@@ -209,8 +211,7 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     listenSftp: async (net, address, hostKey) => {
       const { listenSftp } = await import('./sftp/listener.ts');
       const parts = { net, address, hostKey, keys, handler: server.own.handler };
-      const { memoryBudget } = objects.internals.context;
-      return await listenSftp({ ...options, ...parts, memoryBudget });
+      return await listenSftp({ ...options, ...parts });
     },
     close: async () => {
       await stopWork?.();
@@ -262,11 +263,10 @@ async function openListener(options: ObjectListenerOptions, dialect: Dialect): P
   const observed = notifyingStored(options, pipeline);
   const handler = traffic === undefined ? observed : counted(traffic, observed);
   const balance = workers?.balance;
-  const { memoryBudget } = options.objects.internals.context;
   const idleness = options.log.idleness;
   const ended = noteEnded(name, options);
   const server = await listenHttp(
-    { ...options, memoryBudget, balance, handler, refuse, idleness, ended },
+    { ...options, balance, handler, refuse, idleness, ended },
     address,
   );
   sites.start(server.port, isMainThread(options));

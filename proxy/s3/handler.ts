@@ -454,14 +454,8 @@ async function visitSite(exchange: Exchange, head: RequestHead, visit: Visit): P
     payload: { kind: 'unsigned' },
     signature: undefined,
   } as const;
-  const claims = {
-    head,
-    query: new Map<string, string>(),
-    bucket: site,
-    key,
-    ticket,
-    ...anonymous,
-  };
+  const query = new Map<string, string>();
+  const claims = { head, query, bucket: site, key, ticket, ...anonymous };
   return await website.run(requestOf(exchange, serving, claims), serving.services);
 }
 

@@ -153,7 +153,7 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'salt'> {
 
 export async function listenForObjects(
   { folder, membership, baseAddress, masterKeys, tls, served, workers }: ObjectListenerParts,
-  { clock, settings, random, log, metrics, net }: ServerContext,
+  { clock, settings, random, log, memoryBudget, metrics, net }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<ObjectApi> {
   const audit = openAuditOutbox(served.objects.records, { clock, random, log }, opened);
@@ -172,6 +172,7 @@ export async function listenForObjects(
     clock,
     random,
     log,
+    memoryBudget,
     metrics,
   });
   const s3 = await createS3Server({
