@@ -1,4 +1,4 @@
-/** No files import each other in a circle, not even for types or lazily. */
+/** Outside `test/`, no files import each other in a circle, not even for types or lazily. */
 import { expect, test } from 'vitest';
 import { fileOf, importsOf, type Source, sources } from './sources.ts';
 
