@@ -8,12 +8,15 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { usableMemoryBytes } from '#common/memory/memory-limit';
 import { commands, mainFile, root, threads } from './entry-points.ts';
 import { SourceGraph } from './source-graph.ts';
 import { type BundleFacts, writeBundle } from './write-bundle.ts';
 
 /** A command that can load more files than this is checked against all sources. */
 const listedFilesMax = 1_000;
+/** The build shares the cloud's limit of memory, and esbuild alone takes 600 MiB. */
+const memoryBytesMin = 900 * 1024 ** 2;
 
 /** Its name comes from its content, so that building it again gives the same package. */
 async function buildForPackage(): Promise<void> {
@@ -102,4 +105,7 @@ function removeUnused(target: string, kept: readonly string[]): void {
 
 const [target, main = mainFile] = process.argv.slice(2);
 if (target === undefined) throw new Error('usage: build.ts FOLDER [SOURCE] | build.ts --package');
-await (target === '--package' ? buildForPackage() : buildForLauncher(target, main));
+if (target === '--package') await buildForPackage();
+else if (usableMemoryBytes() >= memoryBytesMin) await buildForLauncher(target, main);
+else
+  console.error('Pileus runs from its sources, because building a bundle needs 1 GiB of memory.');
