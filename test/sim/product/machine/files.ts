@@ -43,6 +43,7 @@ export function simulatedFiles(parts: DiskParts & { readonly bootId: string }): 
       writeFile: (data: Data) => later(path, () => blocking.writeFileSync(fd, data)),
       sync: () => later(path, () => blocking.fsyncSync(fd), true),
       close: async () => blocking.closeSync(fd),
+      [Symbol.asyncDispose]: async () => blocking.closeSync(fd),
     };
   };
   // `node:fs` has many more overloads.
