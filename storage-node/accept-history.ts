@@ -41,7 +41,7 @@ export class AcceptHistory {
     this.setVersion(at + atReplaced, replaced ?? noVersion);
   }
 
-  /** Gives a row that was read its history, by following the chain back to `since`. */
+  /** Adds the history to a row that was read, by following the chain back to `since`. */
   addTo(key: RowKey, row: Row | undefined, since: Version): Row | undefined {
     if (row === undefined) return undefined;
     const hash = hashOf(key);
@@ -72,5 +72,5 @@ export class AcceptHistory {
   }
 }
 
-/** It only has to tell apart the few rows that were written under one version. */
+/** The hash only has to tell apart the few rows that were written under one version. */
 const hashOf = ({ hash, sort }: RowKey): number => mixText(hash, sort);

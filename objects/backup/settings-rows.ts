@@ -35,7 +35,10 @@ const included = new Map([
 ]);
 
 const header = 'pileus-settings 1 ';
-/** Its token stays the same until the devices lose it. */
+/**
+ * The row of a random token that each export of the settings carries. The token stays the same
+ * until the devices lose the row, so a restore that finds the same token has nothing to add.
+ */
 const tokenRef = { table: 'object-duty', partition: 'note backup', sort: '' };
 
 const Line = Type.Object({

@@ -55,7 +55,7 @@ export async function putReplicaMarker(
 interface Inserted {
   readonly entry: Entry;
   readonly replaced: boolean;
-  /** What was sent, if the version was there already. */
+  /** The entry that the request sent, if the version already existed. The caller discards it. */
   readonly repeated?: Entry;
 }
 

@@ -71,7 +71,7 @@ export function backupCalls(
       job.whileReading(async () => {
         const own = choice.repository ? undefined : await records.protection.find();
         const opened = await open(choice.repository ?? own?.access);
-        // If the newest backup has vanished, that is damage, and no older one takes its place.
+        // If the newest backup has vanished, that is damage, and no older backup takes its place.
         const newest = (choice.id ?? choice.atMs) === undefined ? own?.newest : undefined;
         const { id } = newest ?? (await getManifest(opened.repository, choice)).summary;
         const proof = { ...newProof(id, parts.objects.internals.context.clock.latestUs()), isFull };

@@ -13,14 +13,17 @@ import { decodeVersion } from './stored-versions.ts';
 
 export interface BackupCopies {
   readonly versions: CopySource;
-  /** The newest backup of a volume. The volume has lost the pins of all earlier ones. */
+  /** The newest backup of a volume. The volume has lost the pins of all earlier backups. */
   volume(project: string, id: string): CopyPlace<{ store: VolumeStore; volume: BackedUpVolume }>;
 }
 
 const name = 'the off-site backup';
 const cachedLeavesMax = 2;
 
-/** For one round of repairs. A later backup may have a damaged file where an earlier has none. */
+/**
+ * The result serves one round of repairs. An earlier backup may be intact where a later backup has
+ * a damaged file.
+ */
 export function backupCopies(parts: CloudParts, access: Access): BackupCopies {
   const repository = openRepository(parts, access);
   const indexes = onceSuccessful(async () =>
@@ -32,7 +35,9 @@ export function backupCopies(parts: CloudParts, access: Access): BackupCopies {
           : [],
       ),
   );
-  /** Of all backups, the newest first. A damaged index hides only its own entries. */
+  /**
+   * The entries of all backups, newest backup first. A damaged index hides only its own entries.
+   */
   async function* entries(prefix: string): AsyncGenerator<Entry, void> {
     for (const index of await indexes())
       for await (const [, entry] of index.scan(prefix, prefix, () => undefined)) yield entry;

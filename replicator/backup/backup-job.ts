@@ -1,4 +1,4 @@
-/** Runs the backup that is due, and in turn with it the scrub or a prune, one step at a time. */
+/** Runs the backup that is due, alternating step by step with the scrub or a prune. */
 import { messageOf, type RoundProgress, type StepOutcome } from '#common';
 import type { Protection, Task } from './backup-records.ts';
 import { type CloudParts, openRepository } from './cloud-parts.ts';
@@ -45,7 +45,7 @@ export class BackupJob {
     return backup && { done: backup.objects, total, unit: 'objects' };
   }
 
-  /** The next step starts from what is stored. */
+  /** Ends the running tasks that match. Their next step starts from the stored state. */
   interrupt(ends = (_: Running) => true): void {
     for (const one of this.running.filter(ends)) one.stopping.abort();
     this.running = this.running.filter((one) => !ends(one));
@@ -149,7 +149,7 @@ async function* pruneAll(parts: CloudParts, run: BackupRun) {
       finishedUs < keptSinceUs &&
       id <= checked &&
       !damaged.some((one) => one.id === id && one.isWorse) &&
-      // The damage that another writer knew of has no marks here until all has been read.
+      // Damage that another writer found has no marks here until the whole target has been read.
       (epoch === run.epoch.id || wholeSinceUs > lossUs),
     isStillRight: async () => {
       await checkWriter(repository, writer);

@@ -10,23 +10,23 @@ import { type MasterSecret, Sealer } from '#common/crypto/master-keys';
 import type { Records } from '#objects';
 import { Access, BackupSummary, Findings, Plan, Proof } from './schemas.ts';
 
-/** `verify` is the scrub. A prune that is due goes before it, so that the two alternate. */
+/** `verify` is the scrub. A prune that is due goes before the scrub, so that the two alternate. */
 export const tasks = ['prune', 'verify', 'backup'] as const;
 export type Task = (typeof tasks)[number];
 
 const Protection = Type.Object({
   access: Access,
   plan: Plan,
-  /** Random. The repository names the one cloud that may write to it. */
+  /** A random ID. The repository names the one cloud that may write to it. */
   writer: Type.String(),
-  /** Labels the backups of this writer. Release 0.6 replaces it whenever it finds damage. */
+  /** Labels the backups of this writer. Release 0.6 replaces the label whenever it finds damage. */
   epoch: Type.Object({ id: Type.String() }),
   /** How many backups have been asked for besides the schedule. */
   requests: Type.Number(),
   newest: Type.Optional(BackupSummary),
   /** The last run of the scrub, with the damage of what was then the newest backup. */
   proof: Type.Optional(Proof),
-  /** When the last one without damage began. */
+  /** When the last run without damage began. */
   provenUs: Type.Optional(Type.Number()),
   prunedUs: Type.Optional(Type.Number()),
   /** When release 0.6 last found damage. It did not record the files. */
@@ -47,11 +47,13 @@ const Scrub = Type.Object({
   marks: Type.Array(Type.String()),
   /** When the marks became too many. Backups that had begun by then count as damaged. */
   floodedUs: Type.Number(),
-  /** The backups with damage. One `isWorse` unless the oldest has all that damage too. */
+  /**
+   * The backups with damage. `isWorse` is set unless the oldest backup has all of the same damage.
+   */
   damaged: Type.Array(Type.Object({ id: Type.String(), isWorse: Type.Boolean() })),
-  /** The last backup that `damaged` is right for. A new mark empties it. */
+  /** The last backup for which `damaged` is up to date. A new mark clears this field. */
   checked: Type.String(),
-  /** Of the damaged files, or without any, of the listing of the volumes' data. */
+  /** A digest of the damaged files or, if there are none, of the listing of the volumes' data. */
   digest: Type.String(),
   /** The present pass has read this share of the target's `bytes` since `sinceUs`. */
   share: Type.Number(),
@@ -59,7 +61,7 @@ const Scrub = Type.Object({
   sinceUs: Type.Number(),
   /** The start of the last complete pass, or 0. */
   wholeSinceUs: Type.Number(),
-  /** The time whose share has been read. */
+  /** The time up to which the scrub has read what its schedule requires. */
   pacedUs: Type.Number(),
 });
 export type Scrub = Static<typeof Scrub>;
@@ -69,7 +71,7 @@ export const newScrub: Scrub = Value.Create(Scrub);
 export const isInDoubt = ({ epoch, newest, lossUs = 0 }: Protection, scrub: Scrub): boolean =>
   newest !== undefined && newest.epoch !== epoch.id && lossUs > scrub.wholeSinceUs;
 
-/** What outlasts `backup unprotect`. */
+/** The state that is kept after `backup unprotect`. */
 const Former = Type.Object({
   id: Type.String(),
   plan: Plan,
@@ -90,14 +92,14 @@ const Restore = Type.Object({
   failures: Findings,
   /** Why the restore of the volumes does not advance. */
   error: Type.Optional(Type.String()),
-  /** That error ends by itself when the target is back. */
+  /** Whether `error` is an outage, which ends by itself when the target is back. */
   isOutage: Type.Optional(Type.Boolean()),
 });
 export type Restore = Static<typeof Restore>;
 
 export interface SealedRecord<T> {
   find(): Promise<T | undefined>;
-  /** As `Records.update`. */
+  /** Works like `Records.update`. */
   update(change: (present: T | undefined) => T | undefined): Promise<void>;
 }
 
@@ -105,12 +107,12 @@ export interface BackupRecords {
   readonly protection: SealedRecord<Protection>;
   readonly former: SealedRecord<Static<typeof Former>>;
   readonly restore: SealedRecord<Restore>;
-  /** By the repository's ID. Imports read through it. */
+  /** The access to a repository, by the repository's ID. Imports use it to read a backup. */
   source(id: string): SealedRecord<Access>;
   scrub(id: string): SealedRecord<Scrub>;
 }
 
-/** They hold keys, so they are encrypted under the master key. */
+/** The records hold keys, so they are encrypted under the master key. */
 export function backupRecords(
   records: Records,
   secret: MasterSecret,

@@ -1,4 +1,6 @@
-/** What `status`, the metrics and the dashboard say about the backups. It holds no secret. */
+/**
+ * What `status`, the metrics and the dashboard say about the backups. The status holds no secret.
+ */
 import { type Clock, isRecent } from '#common';
 import {
   type BackupRecords,
@@ -33,7 +35,7 @@ interface Stored {
 export interface BackupStatus extends Stored {
   /** Why the backups cannot be relied on. */
   readonly problems: readonly string[];
-  /** What they leave out by design or by choice. */
+  /** What the backups leave out by design or by choice. */
   readonly notes: readonly string[];
 }
 

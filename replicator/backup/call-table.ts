@@ -8,7 +8,7 @@ import { Access, type BackupSummary, Exclusion, type Proof } from './schemas.ts'
 
 export interface BackupActivity extends BackupStatus {
   readonly restoringBuckets: number;
-  /** All that is left needs the operator. */
+  /** The rest of the restore cannot proceed without the operator. */
   readonly isRestoreStuck: boolean;
   readonly running?:
     | { readonly task: Task; readonly objects: number; readonly sentBytes: number }
@@ -17,7 +17,7 @@ export interface BackupActivity extends BackupStatus {
 
 const duration = optional(integer(1_000, 100 * 366 * 86_400_000));
 const ownChoice = { id: optional(name), atMs: optional(integer(0, 9e12)) };
-/** Without `repository`, that of the protection. */
+/** Without `repository`, the call uses the repository that protects this cloud. */
 const choice = { repository: optional(Access), ...ownChoice };
 const key = optional(text(1_024));
 const named = { ...choice, name: text(512), to: optional(name), project: optional(name) };

@@ -1,6 +1,6 @@
 /**
- * Checks a backup. Every file that it names must be listed with its length, and bear no mark. The
- * files of one slice of the target are read, and marked if they are damaged.
+ * Checks a backup. Every file that the backup names must be listed with its length, and bear no
+ * mark. The files of one slice of the target are read, and marked if they are damaged.
  */
 import { hash } from 'node:crypto';
 import { type Failure, readAhead } from '#common';
@@ -23,16 +23,19 @@ export interface Checking extends CloudParts {
   readonly marks: ReadonlySet<string>;
   /** Each file has a fixed place between 0 and 1, by the hash of its name. */
   readonly slice: { readonly from: number; readonly to: number };
-  /** Of the volumes of backups up to this one, only the manifests are checked. */
+  /** For backups up to this ID, only the manifests of the volumes are checked. */
   readonly settled?: string;
   /** Receives the counts. */
   readonly proof: Proof;
 }
 
-/** The least that is read after a backup, and for a sample. */
+/** The minimum number of bytes to read after a backup, and for a sample. */
 export const sampleBytes = 16 * 2 ** 20;
 const inFlightMax = 8;
-/** Files that are not read take no place among those in flight, but so many count as one. */
+/**
+ * Files that are not read do not count as in flight individually, but this many of them count as
+ * one file.
+ */
 const skippedMax = 256;
 
 export class BackupCheck {
@@ -69,7 +72,7 @@ export class BackupCheck {
     }
   }
 
-  /** Leaves out those that the check of the backup's parent has covered. */
+  /** Leaves out the files that the check of the backup's parent has covered. */
   async *files(earlier?: BackupCheck): AsyncGenerator<NamedFile, void> {
     const { repository, signal, volumes, settled = '' } = this.checking;
     const hide = (what: string) => (failure: Failure) => {

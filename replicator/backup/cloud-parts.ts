@@ -17,9 +17,9 @@ export interface CloudParts {
   imports(): Promise<Imports>;
   projectIds(): Promise<readonly string[]>;
   accountOf(projectId: string): string;
-  /** All that own buckets or volumes, whether or not identity still knows them. */
+  /** All owners of buckets or volumes, whether or not identity still knows them. */
   owners(): Promise<{ readonly accounts: readonly string[]; readonly projects: readonly string[] }>;
-  /** Passes the control plane's archive to `write`. `omit` is told what it lacks. */
+  /** Passes the control plane's archive to `write`. `omit` is told what the archive lacks. */
   withControlArchive<T>(
     write: (archive: AsyncIterable<Buffer>) => Promise<T>,
     omit: (what: string) => void,

@@ -3,15 +3,15 @@ import type { VolumeStore } from './repository/file-store.ts';
 import type { OnDamage } from './repository/index-reader.ts';
 
 export interface BackedUpVolume {
-  /** As users know it. */
+  /** The name by which users know the volume. */
   readonly name: string;
   readonly sizeBytes: number;
-  /** All that a restore needs besides the store. */
+  /** Everything that a restore needs besides the store. */
   readonly record: string;
 }
 
 export interface VolumeWork {
-  /** It encrypts, and holds nothing but the backups of volumes. */
+  /** This store encrypts its files, and holds only the backups of volumes. */
   readonly store: VolumeStore;
   readonly signal: AbortSignal;
 }
@@ -21,9 +21,9 @@ interface VolumeRequest {
   readonly backupId: string;
   /** The time of `pinTogether`. `onLate` is called if the volume has lost that state. */
   readonly pinned?: { readonly atMs: number; onLate(): void } | undefined;
-  /** It shares nothing with earlier backups. */
+  /** The backup shares nothing with earlier backups. */
   readonly isFull?: boolean;
-  /** Unless it is set, the scrub has found all files of the last backup in place. */
+  /** Unless this is set, the scrub has found all files of the last backup in place. */
   readonly mayBeDamaged?: boolean;
 }
 
@@ -35,11 +35,17 @@ export interface CloudVolumes {
   ): Promise<{ readonly id: string; readonly name: string } | undefined>;
   /** The IDs of each server's disks. */
   serverDisks(): Promise<readonly (readonly string[])[]>;
-  /** Keeps their state of one instant for the backup that began at `atMs`. Can be repeated. */
+  /**
+   * Pins the state of these volumes at one instant, for the backup that began at `atMs`. Can be
+   * repeated.
+   */
   pinTogether(ids: readonly string[], atMs: number): Promise<void>;
   /** Can be repeated. Undefined if the volume has been deleted. */
   backUp(work: VolumeWork, request: VolumeRequest): Promise<BackedUpVolume | undefined>;
-  /** The files in the store that it needs, without most of those that `earlier` needs. */
+  /**
+   * The files in the store that the volume's backup needs, without most of those that `earlier`
+   * needs.
+   */
   filesOf(
     work: VolumeWork,
     volume: BackedUpVolume,
@@ -49,7 +55,9 @@ export interface CloudVolumes {
   compare(work: VolumeWork, volume: BackedUpVolume): Promise<string | undefined>;
   /** Deletes what only backups with a lower ID need. */
   prune(work: VolumeWork, firstKeptId: string): Promise<void>;
-  /** Under its own ID, or as a new volume of the volume API. Can be repeated. */
+  /**
+   * Restores the volume under its own ID, or as a new volume of the volume API. Can be repeated.
+   */
   restore(
     work: VolumeWork,
     volume: BackedUpVolume,

@@ -1,4 +1,4 @@
-/** The plan of a cloud whose operator has chosen none. It loads no schema. */
+/** The plan of a cloud whose operator has chosen none. This file loads no schema. */
 import type { Plan } from './schemas.ts';
 
 export const dayMs = 86_400_000;

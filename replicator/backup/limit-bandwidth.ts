@@ -2,7 +2,7 @@
 import { type Clock, RateLimiter } from '#common';
 import type { OpenStore } from './repository/file-store.ts';
 
-/** Whole files wait, because a store ends an upload that trickles. */
+/** The wait is for a whole file at a time, because a store ends an upload that trickles. */
 export function limitBandwidth(open: OpenStore, clock: Clock): OpenStore {
   let line: { rate: number; up: RateLimiter; down: RateLimiter } | undefined;
   return (target, signal, rate) => {

@@ -1,11 +1,14 @@
-/** The damaged files of a target. Whatever finds one marks it, and no backup shares it again. */
+/**
+ * The damaged files of a target. Any task that finds a damaged file marks it, and no later backup
+ * shares a marked file.
+ */
 import { isFailure } from '#common';
 import { newScrub, type Scrub } from './backup-records.ts';
 import type { CloudParts } from './cloud-parts.ts';
 import { updateDamage } from './repository/damage-file.ts';
 import type { Access } from './schemas.ts';
 
-/** With this many, no backup so far is relied on. */
+/** With this many marks, none of the existing backups is relied on. */
 export const marksMax = 500;
 
 export const findScrub = async ({ records }: Pick<CloudParts, 'records'>, { id }: Access) =>
@@ -17,7 +20,7 @@ export const updateScrub = (
   change: (present: Scrub) => Partial<Scrub>,
 ) => records.scrub(id).update((present = newScrub) => ({ ...present, ...change(present) }));
 
-/** Also has the scrub work out which backups are affected. Nothing is pruned until it has. */
+/** Also makes the scrub determine which backups are affected. Nothing is pruned until then. */
 export function markDamage(
   parts: Pick<CloudParts, 'records' | 'objects'>,
   access: Access,

@@ -29,7 +29,7 @@ export async function protect(parts: CloudParts, request: Request): Promise<void
     const isSame = claimed === undefined || claimed.writer === present?.writer;
     const found = isSame ? present : claimed;
     if (found === undefined) throw notProtected();
-    // A plan reaches the target with a backup, and a restored cloud goes on with it.
+    // A plan reaches the target with a backup, and a restored cloud continues with that plan.
     const changes = { plan: planOf(found.plan, request), requests: found.requests + 1, errors: [] };
     return { ...found, ...changes, access: request.repository ?? found.access };
   });
@@ -41,7 +41,7 @@ export async function protect(parts: CloudParts, request: Request): Promise<void
 
 async function claim(parts: CloudParts, access: Access, request: Request): Promise<Protection> {
   const { records } = parts;
-  // Imports that run take the new keys, also if the rest is refused.
+  // Running imports get the new keys, even if the rest of the request is refused.
   await records.source(access.id).update((known) => known && access);
   await checkRestored(parts, request);
   const present = await records.protection.find();
@@ -57,7 +57,7 @@ async function claim(parts: CloudParts, access: Access, request: Request): Promi
     const message = `The newest backup, ${newest.id}, cannot be read, so its retention is unknown. Try again, or give the retention with --keep`;
     throw new Failure('corrupt', 'backup-damaged', message);
   }
-  // It may be refused, and so comes before the claim, which shuts the former writer out.
+  // The plan may be refused, and so is checked before the claim, which shuts the former writer out.
   const plan = planOf(known?.plan ?? last?.plan ?? present?.plan ?? defaultPlan, request);
   const writer = await claimRepository(repository, known?.writer);
   const found = {
@@ -74,7 +74,7 @@ export async function releaseVolumes(parts: CloudParts): Promise<void> {
     await parts.volumes.release(id);
 }
 
-/** The backups of an incomplete cloud would in time displace those that have the rest. */
+/** The backups of an incomplete cloud would in time displace the backups that have the rest. */
 async function checkRestored(parts: CloudParts, { acceptsLoss }: Request): Promise<void> {
   const restore = await parts.records.restore.find();
   if (restore === undefined) return;

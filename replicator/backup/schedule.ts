@@ -5,12 +5,12 @@ import { defaultScrubMs } from './default-plan.ts';
 import type { Plan } from './schemas.ts';
 
 const retries = { firstMs: 30_000, maxMs: 900_000 };
-/** After a backup that is incomplete or damaged. */
+/** The delay before another backup, after one that is incomplete or damaged. */
 const repeatUs = 3_600_000_000;
 /** The scrub runs when it is this far behind. Its pace makes up for that delay. */
 const dueShare = 1 / 20;
 const paceShare = 9 / 10;
-/** The most that an interrupted run repeats. */
+/** The largest share of the target that an interrupted run has to repeat. */
 const runShareMax = 1 / 10;
 const runBytesMax = 32 * 2 ** 30;
 
@@ -31,7 +31,7 @@ export function dueTasks(clock: Clock, protection: Protection, scrub: Scrub): Ta
   const isChecked = scrub.checked === newest?.id && proof?.id === newest.id;
   const isBehind = clock.earliestUs() - scrub.pacedUs >= dueShare * passUsOf(protection);
   const isDue: Record<Task, boolean> = {
-    // It follows each run of the scrub, also while backups fail, since the target may be full.
+    // A prune follows each run of the scrub, even while backups fail, since the target may be full.
     prune: prunedUs === undefined && scrub.checked !== '',
     verify: newest !== undefined && (!isChecked || isBehind || isInDoubt(protection, scrub)),
     backup:

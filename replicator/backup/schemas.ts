@@ -9,7 +9,7 @@ export const repositorySecrets = {
   key: Type.String(),
 };
 
-/** All that opens a repository. `keyFile` is in base64. */
+/** Everything that is needed to open a repository. `keyFile` is in base64. */
 export const Access = Type.Object({
   target: BackupTarget,
   ...repositorySecrets,
@@ -26,14 +26,17 @@ export const Plan = Type.Object({
   keepMs: Type.Number(),
   /** The time in which the scrub reads the whole target. */
   scrubMs: Type.Optional(Type.Number()),
-  /** When a backup starts, after midnight UTC. Without it, `everyMs` after the one before. */
+  /**
+   * When a backup starts, after midnight UTC. If absent, a backup starts `everyMs` after the
+   * previous backup.
+   */
   startMs: Type.Optional(Type.Number()),
   bytesPerSecond: Type.Optional(Type.Number()),
   excluded: Type.Array(Exclusion),
 });
 export type Plan = Static<typeof Plan>;
 
-/** A count, and the first few. */
+/** The number of findings, and the first few of them. */
 export const Findings = Type.Object({ count: Type.Number(), examples: Type.Array(Type.String()) });
 export type Findings = Static<typeof Findings>;
 
@@ -53,28 +56,33 @@ export function addFindings(findings: Findings, { count, examples }: Findings): 
 
 export const BackupSummary = Type.Object({
   id: Type.String(),
-  /** The label of its writer, or empty if it may share damage that has no marks. */
+  /**
+   * The label of the backup's writer, or empty if the backup may share damage that has no marks.
+   */
   epoch: Type.String(),
   startedUs: Type.Number(),
   finishedUs: Type.Number(),
-  /** The number of the last request for a backup before its start. */
+  /** The number of the last request for a backup before this backup started. */
   request: Type.Number(),
   buckets: Type.Number(),
-  /** With noncurrent versions and delete markers. */
+  /** Includes noncurrent versions and delete markers. */
   objects: Type.Number(),
   objectBytes: Type.Number(),
   volumes: Type.Number(),
   sentBytes: Type.Number(),
   /** What could not be read. */
   failures: Findings,
-  /** How many of those are large objects that clients kept replacing. */
+  /** How many of the failures are large objects that clients kept replacing. */
   overtaken: Type.Optional(Type.Number()),
   /** What no backup can carry. */
   omissions: Findings,
 });
 export type BackupSummary = Static<typeof BackupSummary>;
 
-/** An earlier backup may have the only good copy of what it lacks, unless clients replaced that. */
+/**
+ * An earlier backup may have the only good copy of what this backup lacks, unless clients replaced
+ * those objects.
+ */
 export const needsEarlier = ({ failures, overtaken = 0 }: BackupSummary): boolean =>
   failures.count > overtaken;
 

@@ -2,10 +2,11 @@
  * One run of the rolling scrub.
  *
  * 1. Check the oldest backup, and what each later one adds, and read the slice that is due. While
- *    the volumes' data is listed as in a run that found no damage, the listing stands for it.
- * 2. If any file is damaged, work out which backups name it.
- * 3. Store that at the target, and here with the new position. The marks of files that are sound
- *    or unused are dropped.
+ *    the volumes' data is listed as in a run that found no damage, the listing replaces the check
+ *    of that data.
+ * 2. If any file is damaged, work out which backups name that file.
+ * 3. Store the result at the target, and here with the new position. The marks of files that are
+ *    sound or unused are dropped.
  */
 import { hash } from 'node:crypto';
 import { BackupCheck, sampleBytes } from './check-backup.ts';
@@ -20,7 +21,7 @@ import type { BackupRun } from './writing/write-backup.ts';
 
 const flood = { count: 1, examples: [`any file, since ${marksMax} or more were found damaged`] };
 
-/** Returns what it has read, and the damage of the newest backup. */
+/** Returns what the run has read, and the damage of the newest backup. */
 export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<undefined, Proof> {
   const { repository, access, signal, newest } = run;
   const { clock } = parts.objects.internals.context;
@@ -30,7 +31,8 @@ export async function* scrub(parts: CloudParts, run: BackupRun): AsyncGenerator<
   const givenUp = listed.flatMap(({ id, manifest }) =>
     manifest && manifest.summary.startedUs <= before.floodedUs ? id : [],
   );
-  // A prune deletes the oldest first, and never the one checked last. Other absences are damage.
+  // A prune deletes the oldest backup first, and never the backup that was checked last. Other
+  // absences are damage.
   const known = [proof.id, before.checked || proof.id];
   for (const { id, manifest } of listed)
     known.push(id, manifest && manifest.parent > (listed[0]?.id ?? '') ? manifest.parent : id);

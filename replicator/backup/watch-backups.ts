@@ -3,7 +3,7 @@ import { type Clock, Gauge, type Logger, type Metrics, messageOf, unlessLate } f
 import type { BackupRecords } from './backup-records.ts';
 import { type BackupStatus, overdueProblem, readBackupStatus } from './backup-status.ts';
 
-/** Returns the last known state if the present one cannot be read in time. */
+/** Returns the last known state if the current state cannot be read in time. */
 export type BackupWatch = () => Promise<BackupStatus | undefined>;
 
 const waitMs = 500;

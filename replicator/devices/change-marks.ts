@@ -2,7 +2,7 @@
 import type { DeviceStatus } from '#wire';
 import type { Layout } from './layout.ts';
 
-/** Undefined if a device is away or in trouble, or is too old to report its mark. */
+/** Returns undefined if a device is away or in trouble, or is too old to report its mark. */
 export function marksOf(layout: Layout, statuses: readonly DeviceStatus[]): string | undefined {
   const isKnown = ({ changeMark = 0, state, refilling, lacksFragments }: DeviceStatus) =>
     changeMark > 0 && !(refilling || lacksFragments) && (state === 'ok' || state === 'full');

@@ -39,7 +39,7 @@ export class DeviceClient {
     return this.parts.service.contact !== undefined;
   }
 
-  /** Its node misses heartbeats, so passes skip it. */
+  /** The device's node misses heartbeats, so passes skip the device. */
   get isSilent(): boolean {
     return this.parts.service.contact?.isResponsive === false;
   }
@@ -54,7 +54,7 @@ export class DeviceClient {
     return Number(this.isRemote) + Number(this.isDistant);
   }
 
-  /** Incremented whenever its node reconnects. */
+  /** Incremented whenever the device's node reconnects. */
   get returns(): number {
     return this.parts.service.connections ?? 0;
   }

@@ -1,4 +1,6 @@
-/** Whether a drained device is empty, and so safe to unplug, and where the rest of it belongs. */
+/**
+ * Whether a drained device is empty, and so safe to unplug, and where its remaining data belongs.
+ */
 import { isFailure } from '#common';
 import type { Entry } from '#ring';
 import { digestsMax } from '#wire';

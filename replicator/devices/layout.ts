@@ -28,7 +28,7 @@ export interface ReplicatorRing extends Pick<Partitioning, 'classes'> {
   readonly before?: ReplicatorRing;
   readonly after?: ReplicatorRing;
   readonly tables?: readonly FragmentTable[];
-  /** They determine the placement of fragments without a table. */
+  /** The devices determine the placement of fragments without a table. */
   readonly devices?: readonly ((FragmentDevice & { readonly meta?: string }) | undefined)[];
 }
 
@@ -52,10 +52,13 @@ export class Layout {
   /** Incremented with every new ring. */
   generation = 0;
   epoch: number;
-  /** The latest epoch for which no commit under an earlier one is in flight. */
+  /** The latest epoch for which no commit under an earlier epoch is in flight. */
   settledEpoch: number;
   peers: readonly DeviceClient[] = [];
-  /** Whether fragment placement changes. Former primaries keep theirs while the ring is joint. */
+  /**
+   * Whether fragment placement changes. Former primaries keep their fragments while the ring is
+   * joint.
+   */
   fragmentsMove = false;
   private readonly parts: Pick<LayoutParts, 'clock' | 'timeoutMs'>;
   partitioning: Partitioning = { partPower: 0 };
@@ -65,7 +68,7 @@ export class Layout {
   private readonly formerFragmentRings = new Map<number, ReturnType<FragmentPlacementOf>>();
   private byDevice: ReadonlyMap<number, DeviceClient> = new Map();
   private formerRing: ReplicatorRing | undefined;
-  /** Only the coordinator needs them, and finding them reads the whole ring. */
+  /** Only the coordinator needs the moves, and finding them reads the whole ring. */
   private readonly knownMoves = new WeakMap<ReplicatorRing, ReadonlyMap<number, Move>>();
   private domains: FailureDomains | undefined;
   private following = new AbortController();
@@ -80,7 +83,7 @@ export class Layout {
     this.follow(ring, devices);
   }
 
-  /** It can double with a new ring, so a partition's number is valid for one generation. */
+  /** The count can double with a new ring, so a partition's number is valid for one generation. */
   get partitionCount(): number {
     return this.ring.partitionCount;
   }
@@ -142,7 +145,7 @@ export class Layout {
     }
   }
 
-  /** Switches to a ring, and resolves when no commit under an earlier one is in flight. */
+  /** Switches to a ring, and resolves when no commit under an earlier ring is in flight. */
   async adopt(
     ring: ReplicatorRing,
     devices: ReadonlyMap<number, DeviceService>,
@@ -180,7 +183,7 @@ export class Layout {
     return this.primariesOf(this.partitionOfHash(hash));
   }
 
-  /** The operator has given it up, so its data will not return. */
+  /** The operator has given the device up, so its data will not return. */
   isRemoved(device: number): boolean {
     return this.ring.devices?.[device]?.meta === removedMark;
   }
@@ -217,7 +220,10 @@ export class Layout {
     return [...owners.keys()].filter((index) => owners[index]?.device !== former[index]);
   }
 
-  /** The failure domains of which these primaries survive one; undefined if there are none. */
+  /**
+   * The failure domains, if these primaries survive the loss of any one of them; otherwise
+   * undefined.
+   */
   dispersionOf(code: Code, owners: readonly number[]) {
     this.domains ??= new FailureDomains(this.ring.devices);
     return this.domains.ofFragments(code, owners);
@@ -262,7 +268,7 @@ function movesOf({ before, after, partitionCount }: ReplicatorRing): Map<number,
   return moves;
 }
 
-/** All that the placement of fragments without a table depends on. */
+/** Everything that the placement of fragments without a table depends on. */
 function placesOf(ring: ReplicatorRing | undefined): string {
   return (ring?.devices ?? [])
     .flatMap((device) => (device && device.weight > 0 ? device : []))

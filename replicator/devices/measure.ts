@@ -15,7 +15,7 @@ import type { Layout } from './layout.ts';
 /** Each partition takes several round trips, which add up between regions. */
 const partitionsAtOnce = 32;
 
-/** The partitions may be those of a ring that has more than the present one. */
+/** The partitions may be those of a ring that has more partitions than the current ring. */
 export interface Measured extends Partitioning {
   readonly partitions: readonly number[];
   /** Measures the fragments of the codes with this width, instead of the replicas. */
@@ -43,7 +43,10 @@ export async function measure(
   return bytes;
 }
 
-/** The larger of what two primaries have, since a full or replaced one lacks some. */
+/**
+ * The larger of the amounts on two primaries, since a full or replaced primary lacks some
+ * fragments.
+ */
 async function fragmentWeight(layout: Layout, width: number, range: Range): Promise<number> {
   const sums: number[] = [];
   for (const owner of new Set(layout.fragmentOwners({ k: width, m: 0 }, range[0]))) {

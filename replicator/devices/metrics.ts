@@ -18,11 +18,13 @@ export interface ReplicatorStatus extends RepairProgress {
   readonly handedBack: number;
   readonly healed: number;
   readonly scrubbedBytes: number;
-  /** Since when every device has completed a scrub. Undefined while one has not. */
+  /** Since when every device has completed a scrub. Undefined while any device has not. */
   readonly scrubbedUs: number | undefined;
   readonly foundBad: number;
   readonly failedReads: number;
-  /** What repair has no source for. Only verification knows whether a user needs it. */
+  /**
+   * The records that repair has no source for. Only verification knows whether a user needs them.
+   */
   readonly irreparable: readonly Irreparable[];
   readonly reclaim: ReclaimProgress;
   readonly freedBlobs: number;

@@ -1,6 +1,9 @@
 /** Counters since startup, for metrics and status. */
 
-/** The counters of every machine. The others count the coordinator's garbage collection. */
+/**
+ * The counters that every machine has. The other counters are for the coordinator's garbage
+ * collection.
+ */
 const sharedNames = [
   'rows',
   'blobs',

@@ -1,7 +1,7 @@
 /**
- * Starts the replicator's jobs and reports their progress. Every machine runs a replicator,
- * which scrubs and heals its devices and runs tasks. The one that is not paused is the coordinator:
- * it also runs the passes and collects garbage.
+ * Starts the replicator's jobs and reports their progress. Every machine runs a replicator, which
+ * scrubs and heals its devices and runs tasks. The replicator that is not paused is the
+ * coordinator: it also runs the passes and collects garbage.
  */
 
 import {
@@ -129,10 +129,10 @@ export interface Replicator {
   storedCodes(): Promise<readonly Code[]>;
   /**
    * Adds to `fragments.codes` of the status, and returns the devices that could not be listed.
-   * Undefined if the last pass has listed them all.
+   * Undefined if the last pass has listed all devices.
    */
   learnCodes(devices: readonly number[]): Promise<readonly number[] | undefined>;
-  /** Copies all fences to the new primaries. Call before the old ones are released. */
+  /** Copies all fences to the new primaries. Call before the old primaries are released. */
   bringFences(): Promise<void>;
   /** The bytes of one replica or fragment of each partition, measured on its primaries. */
   measure(what: Measured, signal?: AbortSignal): Promise<ReadonlyMap<number, number>>;

@@ -40,6 +40,6 @@ export type Scan = Static<typeof Scan>;
 export const scanRow = typedRow('j', Scan);
 export const allJobs = { table: feedTable, partition: 'jobs' };
 
-/** A name that waits. Its `bytes` are the size of the current object. */
+/** A name that waits in a backlog. Its `bytes` are the size of the current object. */
 export const backlogRow = typedRow('w', Type.Object({ sinceUs: Type.Number() }));
 export const backlogOf = (jobId: string) => ({ table: feedTable, partition: `backlog ${jobId}` });

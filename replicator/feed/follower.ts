@@ -39,7 +39,10 @@ export class Follower {
   private throughUs: number;
   private epoch: string;
   private cursors: FeedCursors;
-  /** Where the next follower resumes. What it reads there may be as old as this `throughUs`. */
+  /**
+   * Where the next follower resumes. The changes at these cursors may be as old as this
+   * `throughUs`.
+   */
   private safe: Pick<Checkpoint, 'cursors' | 'throughUs'>;
 
   constructor(context: ObjectContext, options: Options, taken: Checkpoint) {

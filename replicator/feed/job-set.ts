@@ -81,7 +81,7 @@ export class JobSet {
     await this.readStale(epoch, throughUs);
     for (const [key, named] of this.unused) {
       if (clock.monotonicMs() - named.sinceMs < unusedPolls * this.options.pollMs) continue;
-      // Read once more afterwards: it may have been registered again just now.
+      // Read the container once more afterwards: it may have been registered again just now.
       this.markStale(named);
       await createWorkIndex(this.context).drop(replicationWorkKind, named);
       this.unused.delete(key);

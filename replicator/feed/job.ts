@@ -27,7 +27,7 @@ interface JobOptions {
   readonly consumer: FeedConsumer;
   readonly destination: FeedDestination;
   readonly scan: Scan | undefined;
-  /** As the last follower reported it. */
+  /** The job's progress, as the last follower reported it. */
   readonly throughUs: number;
   readonly pollMs: number;
 }
@@ -119,7 +119,7 @@ export class Job {
     const left = [...this.changes].filter(({ round }) => round < this.round);
     await inParallel(left, savesInFlightMax, async (change) => {
       if (!this.changes.has(change) || this.stopped.signal.aborted) return;
-      // From here on a new change of the name must not count as covered by this one.
+      // From here on a new change of the name must not count as covered by this change.
       const wasWaiting =
         this.waiting.get(change.name) === change && this.waiting.delete(change.name);
       await this.backlog.add(change.name, change.sinceUs).catch((error: unknown) => {
@@ -178,7 +178,7 @@ export class Job {
     }
   }
 
-  /** Queues an unsent change again. If a later one for its name waits, `save` handles it. */
+  /** Queues an unsent change again. If a later change for its name waits, `save` handles it. */
   private requeue(change: Change): void {
     if (!this.changes.has(change)) return;
     if (!this.waiting.has(change.name)) this.waiting.set(change.name, change);

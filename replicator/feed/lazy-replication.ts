@@ -17,7 +17,7 @@ import type { FollowerElection } from './follower-election.ts';
 
 export interface FeedOptions {
   readonly open: OpenFeed;
-  /** While it is closed nobody follows the feed, so the changes wait on the devices. */
+  /** While this gate is closed nobody follows the feed, so the changes wait on the devices. */
   readonly outgoing?: OutgoingGate;
   /** The time between two reads of the feed. The follower's other intervals are multiples of it. */
   readonly pollMs?: number;

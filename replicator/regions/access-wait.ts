@@ -11,10 +11,10 @@ interface WaitParts {
 
 const pollMs = 100;
 const waitMs = 15_000;
-/** A backlog of objects or volumes does not delay these. */
+/** A backlog of objects or volumes does not delay these kinds. */
 const accessKinds = ['identity', 'iam', 'unknown'];
 
-/** It does not wait for a region that is known to be unreachable. */
+/** Does not wait for a region that is known to be unreachable. */
 export async function regionsBehind({ store, regions, clock }: WaitParts): Promise<string[]> {
   const startedUs = clock.nowUs();
   let behind: string[] = [];

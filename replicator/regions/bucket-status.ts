@@ -9,14 +9,17 @@ export interface BucketRegionsStatus {
   readonly regions: readonly string[];
   /** Regions that are sending their writes to the home before they erase their copies. */
   readonly leaving: readonly string[];
-  /** Those of `regions` whose new copies do not have everything yet. */
+  /** The entries of `regions` whose new copies do not have everything yet. */
   readonly filling?: readonly string[];
   /** Removed regions in which the bucket asks for a copy. */
   readonly missing?: readonly string[];
 }
 
 export interface PolicyApplied extends BucketRegionsStatus {
-  /** The containers with its large objects' segments. One with an error did not get the policy. */
+  /**
+   * The containers with the segments of the bucket's large objects. A container with an error did
+   * not get the policy.
+   */
   readonly segments?: readonly { readonly container: string; readonly error: string | null }[];
   /** The bucket is too large to read all manifests at once. */
   readonly segments_partial?: boolean;

@@ -29,7 +29,7 @@ export const regionCallTable = {
   'region-wait': takes({ name: optional(name), timeoutS: Type.Number({ minimum: 0 }) }).returns<
     regions.JoinedRegionStatus[]
   >(),
-  /** The regions that lack changes of users or keys. It waits a few seconds for them. */
+  /** The regions that lack changes of users or keys. The call waits a few seconds for them. */
   'region-behind-list': takes({}).returns<readonly string[]>(),
   'region-verify': takes({
     name: optional(name),

@@ -46,7 +46,7 @@ export type Directory = Static<typeof Directory>;
 
 const compare = (one: string, other: string): number => Number(one > other) - Number(one < other);
 
-/** Of the entries with one ID, keeps the last. */
+/** Keeps only the last of the entries with the same ID. */
 const distinct = <T extends { id: string }>(all: readonly T[]): T[] => [
   ...new Map(all.map((entry) => [entry.id, entry])).values(),
 ];
@@ -117,7 +117,8 @@ export function withoutRegions(
   const next = losesHome ? withHome(directory, by) : directory;
   const successor = next.home.name;
   const successorId = next.regions.find(({ name }) => name === successor)?.id;
-  // Removals are ordered by this time, and the previous one may come from a clock that is ahead.
+  // Removals are ordered by this time, and the previous removal may come from a clock that is
+  // ahead.
   const orderedUs = Math.max(atUs, ...directory.removed.map((entry) => entry.atUs + 1));
   const removed = leaving.map(({ id, name, fingerprint }) => ({
     id,
@@ -130,7 +131,7 @@ export function withoutRegions(
   return mergeDirectories(next, { ...next, removed });
 }
 
-/** Returns the name, or the first free `region-N` without one. */
+/** Returns the requested name or, if none was requested, the first free `region-N`. */
 export function chooseName(requested: string | undefined, taken: readonly string[]): string {
   const isTaken = (name: string) => taken.some((one) => one.toLowerCase() === name.toLowerCase());
   if (requested === undefined) {

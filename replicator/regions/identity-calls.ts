@@ -56,7 +56,10 @@ export function withIdentity(
   };
 }
 
-/** These commands also work without the control plane, and show what it could not tell them. */
+/**
+ * These commands also work without the control plane, and show which facts are missing because it
+ * is down.
+ */
 const unlessDown = <T>(call: Promise<T>): Promise<T | undefined> =>
   call.catch((error: unknown) => {
     if (!isFailure(error) || !['unreachable', 'busy', 'closed'].includes(error.kind)) throw error;

@@ -1,6 +1,6 @@
 /**
- * Tokens of `pileus region invite`. Each admits one region within an hour; that region may repeat
- * an interrupted join with it.
+ * Tokens of `pileus region invite`. Each token admits one region within an hour; that region may
+ * repeat an interrupted join with it.
  */
 import { createHash } from 'node:crypto';
 import { type Static, Type } from 'typebox';

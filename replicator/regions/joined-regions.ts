@@ -382,7 +382,7 @@ export class JoinedRegions implements Regions {
     });
   }
 
-  /** These regions have removed this one, so it removes them in turn. */
+  /** These regions have removed this one, so it removes them too. */
   private async leave(ids: readonly string[]): Promise<void> {
     const { store, clock, log } = this.parts;
     const others = store.peers.map(({ id }) => id).filter((id) => ids.includes(id));

@@ -2,7 +2,7 @@
  * Both sides of `pileus region join`.
  *
  *  1. The newcomer asks identity's home for its name. The home checks that it can reach the
- *     newcomer in turn.
+ *     newcomer too.
  *  2. The newcomer stops changing its identity tables and sends them. The home merges them, then
  *     adds the region to the directory.
  *  3. The newcomer stores its former names, then the directory. From here on it follows the home.

@@ -23,9 +23,9 @@ const PeerReport = Type.Object({
   pendingBytes: Type.Number(),
   /** Why the lag is unknown. It completes the sentence "The lag is unknown, because". */
   unknown: Type.Optional(Type.String()),
-  /** By kind, the oldest `verifiedAtUs` of its resources, if they all have one. */
+  /** By kind, the oldest `verifiedAtUs` of its resources, if they all have such a time. */
   verifiedAtUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
-  /** Sorted by lag: unknown ones first, then the greatest. */
+  /** Sorted by lag: unknown lags first, then the greatest. */
   resources: Type.Array(
     Type.Object({
       kind: Type.String(),
@@ -102,8 +102,8 @@ export class LagBoard {
   }
 
   /**
-   * Called on the controller. It sends the volumes, so it takes the lease too, and one member
-   * enforces the whole bandwidth limit.
+   * Called on the controller. The controller sends the volumes, so it takes the lease too, and one
+   * member enforces the whole bandwidth limit.
    */
   claim(): void {
     this.claimedUntilMs = this.parts.clock.monotonicMs() + claimMs;
@@ -113,7 +113,7 @@ export class LagBoard {
     this.heartbeats.set(id, { atUs: this.parts.clock.latestUs(), receivedUntilUs });
   }
 
-  /** Renews the lease, or takes one that is unchanged for `takeoverMs`. Uses no wall clock. */
+  /** Renews the lease, or takes a lease that is unchanged for `takeoverMs`. Uses no wall clock. */
   async renew(): Promise<void> {
     const { member, peers } = this.parts;
     await this.poll();
@@ -172,7 +172,8 @@ export class LagBoard {
     const stored = this.stored?.peers.find((peer) => peer.id === id);
     const heartbeat = this.heartbeats.get(id);
     const heard = [heartbeat?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs];
-    // The time of the join is by the inviter's clock, and this region's may have been set back.
+    // The time of the join is by the inviter's clock, and this region's clock may have been set
+    // back.
     const syncedUntilUs = stored?.syncedUntilUs ?? joinedAtUs;
     const known: PeerReport = {
       ...(stored ?? { id, pendingObjects: 0, pendingBytes: 0, resources: [] }),

@@ -2,7 +2,8 @@
  * Replaces the region's link key, which a removed member knows.
  *
  * A peer accepts the new certificate, and refuses the former one, once its directory has the new
- * fingerprint. Until then only a former key can tell it, so the record keeps those.
+ * fingerprint. Until then only a former key can authenticate the announcement to that peer, so the
+ * record keeps the former keys.
  */
 import { type Clock, isFailure, type Logger, pollUntil } from '#common';
 import type { CertificateAndKey } from '#wire';
@@ -48,7 +49,10 @@ export class LinkKey {
     await this.tick();
   }
 
-  /** Tells the unreachable peers without waiting, also one that knew and was rolled back. */
+  /**
+   * Tells the unreachable peers without waiting, including a peer that had the new key and was
+   * rolled back.
+   */
   async tick(): Promise<void> {
     const { store, regions, clock } = this.parts;
     if (store.record.keyRotation === undefined) return;
@@ -85,7 +89,8 @@ export class LinkKey {
 
   private async announce({ name, addresses }: RegionEntry, own: CertificateAndKey): Promise<void> {
     const { transport, store, clock, log } = this.parts;
-    // The peer may have replaced its key too, so this goes to any server, and has only one entry.
+    // The peer may have replaced its key too, so this directory is sent to a server with any
+    // certificate, and has only this region's entry.
     const directory = { ...store.directory, regions: [store.self], removed: [] };
     const target = { transport, region: name, own, bandwidth: new Bandwidth(clock) };
     try {

@@ -6,8 +6,8 @@ export interface Region {
   /** New each time the region joins. Cursors and confirmations of an earlier ID are void. */
   readonly id: string;
   /**
-   * Empty at first. It changes each time the region is found to have been rolled back, which voids
-   * all cursors and confirmations about what it has. Only equality has a meaning.
+   * Empty at first. The epoch changes each time the region is found to have been rolled back, which
+   * voids all cursors and confirmations about what the region has. Only equality has a meaning.
    */
   readonly epoch: string;
 }
@@ -20,7 +20,7 @@ export interface LocalRegion extends Region {
   readonly wentBackToUs: number;
 }
 
-/** Identify it by `id`: a joined region may have the same name. */
+/** Identify a removed region by `id`: a joined region may have the same name. */
 export interface RemovedRegion extends Omit<Region, 'epoch'> {
   /** The region that becomes the home of the removed region's resources. */
   readonly successor: string;
@@ -30,8 +30,8 @@ export interface RemovedRegion extends Omit<Region, 'epoch'> {
 
 export interface CallOptions {
   /**
-   * For small calls that a client waits for: a separate connection, with no bandwidth limit. They
-   * are not witnessed: see `Regions.witness`.
+   * For small calls that a client waits for: a separate connection, with no bandwidth limit. Such
+   * calls are not witnessed: see `Regions.witness`.
    */
   readonly urgent?: boolean;
 }
@@ -65,12 +65,15 @@ export interface ComparisonRequest {
   readonly region: string;
   /** One resource, by its name in `Lag` or as an operator would give it. Otherwise all. */
   readonly name?: string | undefined;
-  /** It need find only what a rollback can cause, and may leave out a check of all content. */
+  /**
+   * The comparison needs to find only what a rollback can cause, and may leave out a check of all
+   * content.
+   */
   readonly isRefill?: boolean | undefined;
 }
 
 export interface ComparedResource {
-  /** As in `Lag`. */
+  /** The resource's name, as in `Lag`. */
   readonly name: string;
   /** How many objects, extents or rows differed. */
   readonly differences: number;
@@ -131,7 +134,7 @@ export interface Regions {
   witness(region: string): Promise<void>;
   /**
    * Whether this member holds the lease for the region's background transfers. Another member takes
-   * over about 10 s after a crash. It is not a fence: two members may overlap briefly.
+   * over about 10 s after a crash. The lease is not a fence: two members may overlap briefly.
    */
   isSender(): boolean;
   /**

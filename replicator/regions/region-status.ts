@@ -32,11 +32,11 @@ export interface RegionReplicationStatus {
   /** Counts only this member's traffic since its start. */
   readonly sent_bytes: number;
   readonly error: string | null;
-  /** Sorted by lag: unknown ones first, then the greatest. */
+  /** Sorted by lag: unknown lags first, then the greatest. */
   readonly resources: readonly ResourceLag[];
 }
 
-/** Changes of identity that did not survive when the home met those of `region`. */
+/** Changes of identity that did not survive when the home met the changes of `region`. */
 export interface DiscardedIdentityChanges {
   readonly at: string;
   readonly region: string;
@@ -66,7 +66,7 @@ export interface VerifiedResource {
   readonly kind: string;
   /** `*` if the whole kind failed. */
   readonly name: string;
-  /** They have been repaired, unless there is an error. */
+  /** The differences have been repaired, unless there is an error. */
   readonly differences: number;
   readonly error: string | null;
 }

@@ -38,7 +38,7 @@ export async function waitForRegions(
     await regions.lag.poll();
     const peers = store.peers.filter((peer) => name === undefined || peer.name === name);
     const findBehind = () => peers.flatMap((peer) => lagOf(parts, peer, startedUs) ?? [])[0];
-    // The exchange of positions may reveal a rollback, so the lag is read again after it.
+    // The exchange of positions may reveal a rollback, so the lag is read again afterwards.
     const obstacle = findBehind() ?? (await witnessAll(regions, peers)) ?? findBehind();
     if (obstacle === undefined) return true;
     const { region, why, pendingBytes } = obstacle;

@@ -15,7 +15,7 @@ import { sortedItemsMax } from './read-queue.ts';
 import { type Position, projectOf, type Scope, type Step, type WalkParts, walk } from './walk.ts';
 
 export interface CheckerParts {
-  /** Its two values are replaced when the ring changes. */
+  /** Both values are replaced when the ring changes. */
   readonly membership: {
     readonly view: VerifiedRing;
     readonly devices: ReadonlyMap<number, DeviceService>;
@@ -41,7 +41,7 @@ export interface CheckOptions extends Pick<WalkParts, 'skipsRest'> {
   readonly depth: Depth;
   readonly namesDegraded: boolean;
   readonly skipsSegments?: boolean;
-  /** Judges as if the devices that are away, and these, were lost for good. */
+  /** Judges as if the devices that are away, and these devices, were lost for good. */
   readonly assumedLost?: ReadonlySet<number> | undefined;
   readonly onRead?: (bytes: number) => void;
   readonly onStep?: (step: Step) => void;
@@ -61,7 +61,7 @@ export interface Batch extends CheckProgress {
 }
 
 const batchMs = 1000;
-/** A batch ends after the step that reaches this. */
+/** A batch ends after the step that reaches this many findings. */
 const batchFindings = 1000;
 
 export const atStart = (): CheckProgress => ({ position: undefined, counts: noCounts() });
@@ -108,7 +108,7 @@ export class Checker {
     });
   }
 
-  /** Judges earlier findings again. Those that are no longer damaged give undefined. */
+  /** Judges earlier findings again. Findings that are no longer damaged give undefined. */
   again(subjects: readonly Subject[], signal?: AbortSignal): Promise<(Damage | undefined)[]> {
     return this.withPresentJudge(signal, async (judge) => {
       const now: (Damage | undefined)[] = subjects.map(() => undefined);

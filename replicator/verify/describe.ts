@@ -32,7 +32,7 @@ const firstSteps: Record<Lack['lacks'], string> = {
   segment: 'upload the segment again with the same content. Otherwise give up the large object:',
 };
 
-/** A forecast asks no other place. */
+/** A forecast does not search the other copies. */
 export const afterRepair = (finding: Finding): Finding =>
   finding.state === 'lost'
     ? {

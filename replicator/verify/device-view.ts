@@ -37,7 +37,7 @@ const quarantinedMax = 10_000;
 const busyTriesMax = 4;
 const busyPauseMs = 100;
 
-/** Building these takes long on a large ring. */
+/** Building the placements takes long on a large ring. */
 const placements = new WeakMap<VerifiedRing, Placements>();
 
 class Placements {
@@ -93,7 +93,7 @@ export class DeviceView {
     return [...this.answering.keys()];
   }
 
-  /** Whether the device has all that it acknowledged. */
+  /** Whether the device has everything that it acknowledged. */
   isWhole(device: number): boolean {
     return this.answering.has(device) && !this.refilling.has(device);
   }
@@ -120,7 +120,7 @@ export class DeviceView {
     return this.placements.replicas.primariesOf(hash);
   }
 
-  /** For each fragment: its primary, and during a ring change also the former one. */
+  /** For each fragment: its primary, and during a ring change also the former primary. */
   fragmentHomes({ k, m }: Code, hash: number): number[][] {
     const placement = this.placements.ofWidth(k + m);
     const former = ownersOf(placement.formerOf?.(hash) ?? [], k + m);
@@ -152,7 +152,9 @@ export class DeviceView {
     }
   }
 
-  /** With hard disks a check probes many items at once, and each device reads one of them. */
+  /**
+   * With hard disks a check probes many items at once, and each device reads one item at a time.
+   */
   inTurn<T>(device: number, place: Place, read: () => Promise<T>): Promise<T> {
     if (!this.hasHardDisks) return read();
     const queue = this.queues.getOrInsertComputed(device, () => new ReadQueue());

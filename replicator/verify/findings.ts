@@ -42,7 +42,7 @@ export type Subject =
 export interface Search {
   /** Set while a copy may exist: the places that are known to have one, or did not answer. */
   readonly copiesIn?: readonly string[];
-  /** Why the repair from them has failed. */
+  /** Why the repair from those places has failed. */
   readonly obstacle?: string;
   /** The places that were asked, if none has an intact copy. */
   readonly noCopyIn?: readonly string[];
@@ -51,11 +51,11 @@ export interface Search {
 export interface Damage extends Search {
   readonly subject: Subject;
   readonly state: DamageState;
-  /** Set if its own data is there, and it cannot be read without this. */
+  /** Set if the item's own data is intact, but cannot be read without the thing named here. */
   readonly lacks?: Lack['lacks'];
   /** Which key or segment that is, or why a row could not be read. */
   readonly cause?: string;
-  /** Absent if all of it is affected. `bytes` also counts ranges beyond `rangesMax`. */
+  /** Absent if the whole item is affected. `bytes` also counts ranges beyond `rangesMax`. */
   readonly ranges?: readonly ByteRange[];
   readonly bytes?: number;
 }
@@ -71,7 +71,7 @@ export interface Finding extends Search {
     | 'bucket'
     | 'project'
     | 'cluster';
-  /** Names it in words, with the user's text as it is. */
+  /** Names the item in words, with the user's text as it is. */
   readonly what: string;
   readonly remedy: string;
   readonly projectId?: string | undefined;
@@ -101,11 +101,11 @@ export interface Repair extends Omit<Finding, 'state' | 'remedy'> {
 
 export interface Counts extends Record<DamageState, number> {
   buckets: number;
-  /** With versions, and the parts of unfinished uploads. */
+  /** Includes versions, and the parts of unfinished uploads. */
   objects: number;
-  /** Those of them with a customer's key (SSE-C). Absent if there are none. */
+  /** The objects with a customer's key (SSE-C). Absent if there are none. */
   unopened?: number;
-  /** Those of `lost` that are large objects and lack a segment. Absent if there are none. */
+  /** The objects in `lost` that are large objects and lack a segment. Absent if there are none. */
   withoutSegment?: number;
   /** What was lost, and has been restored from another copy. Absent if there is none. */
   repaired?: number;
@@ -135,15 +135,17 @@ export interface VerificationStatus {
   readonly state: 'current' | 'due' | 'running' | 'off';
   /** When the last check of everything ended, in ISO 8601. Null if none has. */
   readonly completedAt: string | null;
-  /** Null while it is not known: before the first check, and after an accepted loss. */
+  /** Null while the number is not known: before the first check, and after an accepted loss. */
   readonly lost: number | null;
-  /** What the last check could not judge, because devices were away. Null before the first. */
+  /**
+   * What the last check could not judge, because devices were away. Null before the first check.
+   */
   readonly unavailable: number | null;
   /** A loss was accepted, and no check has judged everything since. */
   readonly isLossUnchecked: boolean;
-  /** The first of what is lost. */
+  /** The first few of the lost items. */
   readonly findings: readonly Finding[];
-  /** The latest of the past week, the newest last. Absent if there are none. */
+  /** The latest repairs of the past week, the newest last. Absent if there are none. */
   readonly repairs?: readonly Repair[];
 }
 

@@ -26,7 +26,7 @@ const forecastMsMax = 20_000;
 const sampleObjects = 10_000;
 const linesMax = 50;
 
-/** One line for each. Control characters in users' names are escaped. */
+/** Returns one line for each bucket or volume. Control characters in users' names are escaped. */
 export async function forecastLoss(
   { checker, names, clock }: ForecastParts,
   assumedLost: ReadonlySet<number>,

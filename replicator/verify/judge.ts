@@ -102,7 +102,7 @@ export class Judge {
     const found = new Map<StoredItem, Damage>();
     await inParallel([...doubted], this.atOnce, async (item) => {
       const damage = await this.item(bucket, item.name);
-      // A current version may be in both tables, and is reported for the one that a read uses.
+      // A current version may be in both tables, and is reported for the table that a read uses.
       if (damage?.subject.of === 'item' && damage.subject.item.kind === item.name.kind)
         found.set(item, damage);
     });

@@ -10,7 +10,7 @@ export interface Entry {
 }
 
 export interface Run extends CheckProgress {
-  /** `Ledger.causes` when it began. */
+  /** `Ledger.causes` when the check began. */
   readonly causes: number;
   readonly workMs: number;
 }
@@ -20,7 +20,7 @@ export interface Ledger {
   causes: number;
   /** `causes` after the last accepted loss, until a check has judged everything since. */
   lossCause?: number | undefined;
-  /** The program and the ring at the last look. */
+  /** The program and the ring when they were last compared. */
   program?: string;
   ring?: string;
   last?:
@@ -29,9 +29,9 @@ export interface Ledger {
   /** The background check that is under way. */
   run?: Run | undefined;
   lost: Entry[];
-  /** What is lost beyond the limit of that list. */
+  /** The number of lost items that exceed the limit of the list of findings. */
   unlisted: number;
-  /** The latest, the newest last. */
+  /** The latest repairs, the newest last. */
   repairs?: Repair[];
 }
 

@@ -4,7 +4,10 @@ import type { Ledger } from './ledger.ts';
 
 const dayMs = 86_400_000;
 const cheapMs = 60_000;
-/** Between checks. It doubles after each without news, as when reads of known losses fail. */
+/**
+ * The pause between checks. It doubles after each check that finds nothing new, as when reads of
+ * known losses fail.
+ */
 const gapMsMin = 5_000;
 const gapMsMax = 600_000;
 const recheckMsMin = 3_000;

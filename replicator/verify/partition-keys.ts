@@ -6,7 +6,7 @@ import type { DeviceView } from './device-view.ts';
 
 export type KeyFilter = (key: PartitionName) => boolean;
 
-/** Of all devices together. */
+/** The limit applies to all devices together. */
 const keysAtOnce = 12_000;
 
 /** Fails unless every acknowledged row is on a device that answers. */

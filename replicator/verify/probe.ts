@@ -18,7 +18,8 @@ import { placeOfRows } from './read-queue.ts';
 
 /**
  * - `index`: asks the devices' indexes, and reads only what they have quarantined.
- * - `files`: also reads the last byte of each, since an index entry may outlive its file.
+ * - `files`: also reads the last byte of each replica or fragment, since an index entry may outlive
+ *   its file.
  * - `bytes`: reads everything, which verifies its checksums.
  */
 export type Depth = 'index' | 'files' | 'bytes';
@@ -64,7 +65,8 @@ async function probePlace(parts: ProbeParts, { id, hash }: BlobKey): Promise<Blo
   const good = new Set(pieces.filter((_, at) => first[at] === 'good').map((one) => one.id));
   if (good.size >= needed) return { state: 'degraded', isFound: true };
   const elsewhere = await search(probing, { id, hash }, good);
-  // Repair copies a piece home before it deletes it elsewhere, so a second look misses none.
+  // Repair copies a piece to its primary before deleting it elsewhere, so a second search misses no
+  // piece.
   const second = good.size >= needed ? first : await atHome();
   for (const [at, one] of pieces.entries()) if (second[at] === 'good') good.add(one.id);
   if (good.size >= needed) return { state: 'degraded', isFound: true };
@@ -98,7 +100,7 @@ export async function probeRow(
   };
 }
 
-/** Adds the pieces on any device to `good`. True if a device lists one, intact or not. */
+/** Adds the pieces on any device to `good`. True if a device lists a piece, intact or not. */
 async function search(
   parts: ProbeParts,
   { id, hash }: BlobKey,

@@ -1,7 +1,7 @@
 /**
  * Verifies what users have stored: in the background when there is a reason, and for the operator.
- * It repairs what is lost from other copies. The rest it keeps, and tries and judges again until it
- * has been repaired, replaced or deleted.
+ * It repairs what is lost from other copies. It keeps the remaining findings, and retries and
+ * judges each again until the item has been repaired, replaced or deleted.
  */
 
 import { type BackgroundWork, Failure, Gate, type RoundProgress, type StepOutcome } from '#common';
@@ -61,7 +61,7 @@ export interface VerifyPage {
   readonly findings: readonly Finding[];
   /** Absent from a member of release 0.7. */
   readonly repairs?: readonly Repair[];
-  /** Since the first page. */
+  /** The counts since the first page. */
   readonly counts: Counts;
   readonly next: Run | undefined;
 }
@@ -170,7 +170,7 @@ export class Verifier implements BackgroundWork {
     return undefined;
   }
 
-  /** What would be lost without the devices that are away, and these. */
+  /** What would be lost without the devices that are away, and without the given devices. */
   forecast(devices: ReadonlySet<number>): Promise<string[]> {
     return forecastLoss({ ...this.parts, checker: this.checker }, devices);
   }
@@ -205,14 +205,14 @@ export class Verifier implements BackgroundWork {
     const lost = batch.damage.filter(({ state }) => state === 'lost');
     const hasNews = this.record(lost, await describe(lost, this.parts.names), run);
     if (hasNews) pace.noteNews();
-    // An accepted loss, or the operator's own check, has superseded this one.
+    // An accepted loss, or the operator's own check, has superseded this check.
     if (ledger.run !== from) return 'busy';
     ledger.run = run;
     if (batch.isDone) this.complete(run);
     const isSaveDue = this.parts.clock.monotonicMs() - this.savedMs >= saveEveryMs;
     if (batch.isDone || hasNews || isSaveDue) await this.save();
     if (batch.isDone) return 'idle';
-    // A short pause, in place of the usual one in proportion to the work.
+    // A short pause, in place of the usual pause in proportion to the work.
     return run.workMs < promptMs || ledger.lossCause !== undefined ? 'throttled' : 'busy';
   }
 
@@ -230,7 +230,7 @@ export class Verifier implements BackgroundWork {
 
   /**
    * Any tenant can delete a segment and keep its manifest, so that is a loss of the cloud's only
-   * when it follows an accepted one. A damaged segment counts as an object of its own.
+   * when it follows an accepted loss. A damaged segment counts as an object of its own.
    */
   private get countsSegments(): boolean {
     return this.ledger.lossCause !== undefined;
@@ -314,7 +314,7 @@ export class Verifier implements BackgroundWork {
     if (hasNews || batch.isDone) await this.save();
   }
 
-  /** True if something is lost that was not known. */
+  /** True if the check has found a new loss. */
   private record(damage: readonly Damage[], findings: readonly Finding[], run: Run): boolean {
     const { ledger } = this;
     const { irreparableMax } = this.parts.settings;

@@ -12,7 +12,7 @@ import { nextPartitionKeys } from './partition-keys.ts';
 export interface Position {
   /** The partition keys up to this one are done, unless `within` is set. */
   readonly key: PartitionName;
-  /** The last bucket name or volume ID, which is done unless `item` is set. */
+  /** The last bucket name or volume ID, which is finished unless `item` is set. */
   readonly within?: string;
   readonly item?: ItemPosition;
 }
@@ -21,7 +21,7 @@ export interface Scope {
   /** A bucket's name, or a volume's name or ID. */
   readonly name?: string | undefined;
   readonly projectId?: string | undefined;
-  /** Only the buckets of this account, which saves the search for all accounts. */
+  /** Walks only the buckets of this account, which saves the search for all accounts. */
   readonly account?: string | undefined;
 }
 

@@ -60,7 +60,7 @@ export class BlockReader {
       if (!blocksMatch(table, first + at / blockBytes, piece)) return false;
     }
     if (at >= bytes) return true;
-    // Later, a lead would overwrite verified bytes.
+    // Only the first read includes the lead, which would later overwrite verified bytes.
     const from = at === 0 ? -lead : at;
     const rest = memory.subarray(lead + from);
     const got = await this.gate.within(() => file.read(rest, position + from, { isDirect }));

@@ -15,7 +15,7 @@ interface Added {
 }
 
 /**
- * Replicas in one process receive the same chunk list in succession, and share the first one's
+ * Replicas in one process receive the same chunk list in succession, and share the first replica's
  * checksums. A list may be refilled, so the blob and offset must match too. If a bug changes the
  * bytes in between, the copy fails its checksum when it is read.
  */

@@ -8,7 +8,7 @@ import { DirectBackoff } from './direct-backoff.ts';
 export interface BlobFileExtent {
   /** Builds the bytes before the chunks. Skipped if another replica has built them. */
   readonly header?: () => Buffer;
-  /** They must not change until `release`. */
+  /** The chunks must not change until `release`. */
   readonly chunks: readonly Buffer[];
   readonly position: number;
   /** The blob's final or expected length. */

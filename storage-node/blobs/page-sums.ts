@@ -10,12 +10,15 @@ const pageBytes = 4096;
 /** A longer read verifies whole blocks. */
 export const pagedReadBytesMax = 16 * 1024;
 const pagesOfBlock = blockBytes / pageBytes;
-/** For each block: the complement of its own checksum, which marks it as known, and its pages'. */
+/**
+ * For each block: the complement of the block's checksum, which marks the block as known, and then
+ * the checksums of its pages.
+ */
 const wordsOfBlock = 1 + pagesOfBlock;
 
 export interface SummedBlob {
   readonly id: string;
-  /** The checksums of its blocks. */
+  /** The checksums of the blob's blocks. */
   readonly table: Buffer;
 }
 

@@ -40,14 +40,18 @@ const evictionsMax = 8;
 
 export class ReadCache {
   readonly readBytesMin: number;
-  /** For small reads. It takes a thousandth of the size of the blobs that it covers. */
+  /**
+   * Page checksums for small reads. They take a thousandth of the size of the blobs that it covers.
+   */
   readonly pageSums: PageSums | undefined;
   private readonly clock: Clock;
   private readonly pool: AlignedPool;
   private readonly bytesMax: number;
   /** In LRU order. */
   private readonly entries = new Map<string, Entry>();
-  /** The size that each name counts for. Together they would fit into the cache. */
+  /**
+   * The sizes of the ranges that were read once, by name. Together they would fit into the cache.
+   */
   private readonly readOnce = new Map<string, number>();
   private readOnceBytes = 0;
   private timer: Timer | undefined;

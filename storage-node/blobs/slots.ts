@@ -26,7 +26,7 @@ export interface FreeSlot {
 interface OpenSlot {
   readonly slot: number;
   readonly opening: Promise<DiskFile>;
-  /** Set by its first use. */
+  /** Opened when the slot is first used. */
   file?: DiskFile;
   pins: number;
   onIdle: (() => Promise<void>) | undefined;
@@ -53,7 +53,10 @@ export class Slots {
   private lastFolder: string | undefined;
   private nextSlot: number;
   private creating: Promise<void> | undefined;
-  /** Closes of files beyond `openMax`. Only `close` awaits them and reports their failure. */
+  /**
+   * The pending closes of files beyond `openMax`. Only `close` awaits them and reports their
+   * failure.
+   */
   private closing: Promise<unknown> = Promise.resolve();
   private closed = false;
   freeBytes = 0;
@@ -161,7 +164,7 @@ export class Slots {
   private async createEmpty(slot: number): Promise<boolean> {
     try {
       const file = await this.options.disk.open(this.pathOf(slot), 'create');
-      // It will be written soon, so it stays open, within `openMax`.
+      // The file will be written soon, so it stays open, within `openMax`.
       const opening = Promise.resolve(file);
       this.opened.set(slot, { slot, opening, pins: 0, onIdle: undefined });
       this.trim();
@@ -244,7 +247,9 @@ export class Slots {
     }
   }
 
-  /** For a synchronous read. A file that is being closed is no longer found. */
+  /**
+   * Returns an open file for a synchronous read. A file that is being closed is no longer found.
+   */
   findOpen(slot: number): DiskFile | undefined {
     return this.closed ? undefined : this.opened.get(slot)?.file;
   }

@@ -53,7 +53,7 @@ export const goldenBlobs: readonly { key: BlobKey; content: Buffer }[] = [
 ];
 export const goldenDeleted: BlobKey = { id: '0'.repeat(32), hash: 3 };
 
-/** From device-4 on, under a partition key of its own. */
+/** Present from device-4 on. This row has a partition key of its own. */
 export const goldenEpochRow: RowWrite = rowOf('epoch', 0, {
   key: { ...key('epoch'), partition: 'epochs' },
   version: { timeUs: 6, coordinator: 1, epoch: 0x80001002 },

@@ -31,7 +31,7 @@ export class DiskCalls {
   private readonly indexWaits = new Ages();
   /** Bounded by the stores' gates. */
   private readonly queue: Queued[] = [];
-  /** Each returns whether it needs another tick. */
+  /** Each listener returns whether it needs another tick. */
   private readonly listeners = new Set<() => boolean>();
   private isAwaitingTurn = false;
   private timer: Timer | undefined;
@@ -131,7 +131,7 @@ export class DiskCalls {
     }
   }
 
-  /** False if the turn has come meanwhile. A pending wait serves the next call too. */
+  /** False if the call may start already. A pending wait serves the next call too. */
   private awaitTurn(): boolean {
     this.keepTicking();
     if (this.isAwaitingTurn) return true;

@@ -20,7 +20,7 @@ export interface Sample {
 /** Samples are taken once a second. */
 const samplesMax = 10;
 const probesMax = 3;
-/** The fractions of its multiples are spread evenly, and never repeat. */
+/** The fractions of this number's multiples are spread evenly, and never repeat. */
 const goldenRatio = 0.6180339887498949;
 
 export class DiskMeasurements {
@@ -85,10 +85,10 @@ export class DiskMeasurements {
     return this.probes.length === probesMax && this.probes.every(is);
   }
 
-  /** Another block each time, so that the drive's own cache does not answer. */
+  /** Reads a different block each time, so that the drive's own cache does not answer. */
   private async readBlock(disk: Disk, folder: string): Promise<void> {
     const path = this.probedPath ?? (await findProbedFile(disk, folder));
-    // Compaction may have removed it.
+    // Compaction may have removed the file.
     this.probedPath = undefined;
     const file = await disk.open(path, 'read');
     this.probedPath = path;

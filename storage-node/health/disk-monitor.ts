@@ -51,7 +51,10 @@ interface Entry extends MonitoredDisk {
 }
 
 const calmStepMs = 500;
-/** While no disk transfers anything. A transfer, a wait or an error in the main thread ends it. */
+/**
+ * The interval of steps while no disk transfers anything. A transfer, a wait or an error in the
+ * main thread ends the pause early.
+ */
 const restStepMs = 30_000;
 const sampleMs = 1000;
 /** This many disks can hang and still leave a share of the thread pool to the others. */

@@ -12,14 +12,19 @@ export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowM
 
 /** One call that waits for this many `diskHungMs` marks the disk hung, even if others end. */
 const stuckFactor = 15;
-/** Stalls use the `spinUpMs` up, and it returns at this share of the time between them. */
+/**
+ * Stalls use up the allowance of `spinUpMs`, which is regained at this share of the time between
+ * stalls.
+ */
 const regainedShare = 1 / 4;
 /** A busy hard disk seeks several times for one synced write. */
 const hardDiskServiceFactor = 4;
 /** A slow disk's latency is this multiple of the other disks' median. */
 const slowFactor = 8;
 const slowSamplesMin = 5;
-/** Per ten seconds. A few bad sectors leave a disk in service, so repair can rewrite them. */
+/**
+ * Errors per ten seconds. A few bad sectors leave a disk in service, so repair can rewrite them.
+ */
 const errorsMin = 10;
 const errorShareMin = 0.1;
 
@@ -84,7 +89,7 @@ export class DiskVerdict {
     return true;
   }
 
-  /** A disk that stalls at every call ends too few of them to be measured as slow. */
+  /** A disk that stalls at every call completes too few calls to be measured as slow. */
   private updateAllowance(peers: readonly DiskVerdict[], nowMs: number): void {
     const { diskHungMs } = this.settings;
     const elapsedMs = nowMs - this.updatedMs;

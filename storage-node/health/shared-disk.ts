@@ -26,7 +26,7 @@ export const counterIndex = {
 
 const firstWait = 16;
 const firstStall = firstWait + slicesMax;
-/** For each thread: 1 while it waits for its turn, and the ticket of its first queued call. */
+/** For each thread: 1 while it waits to start a call, and the ticket of its first queued call. */
 const firstSleeper = firstStall + slicesMax;
 const firstTicket = firstSleeper + slicesMax;
 const firstOfAccount = firstTicket + slicesMax;
@@ -90,7 +90,9 @@ export class SharedDisk {
     return callsMax === 0 || ((ticket - this.get(counterIndex.ended)) | 0) < callsMax;
   }
 
-  /** Call it before `mayStart`, so that the wake-up of a call that ends in between is not lost. */
+  /**
+   * Call this before `mayStart`, so that the wake-up of a call that ends in between is not lost.
+   */
   requestTurn(thread: number, ticket: number): void {
     Atomics.store(this.words, firstTicket + thread, ticket);
     Atomics.store(this.words, firstSleeper + thread, 1);
@@ -102,7 +104,10 @@ export class SharedDisk {
     return waiting.async ? waiting.value : undefined;
   }
 
-  /** Wakes only the threads whose turn has come, since a wake-up costs more than a call. */
+  /**
+   * Wakes only the threads whose first queued call may start, since a wake-up costs more than a
+   * call.
+   */
   wakeTurns(except?: number): void {
     for (let thread = 0; thread < slicesMax; thread++) {
       if (thread === except || this.get(firstSleeper + thread) === 0) continue;

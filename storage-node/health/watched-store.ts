@@ -90,7 +90,8 @@ function watchedWriter(writer: BlobWriter, requests: Requests): BlobWriter {
     append: (chunks, onReleased) => run(() => writer.append(chunks, onReleased)),
     commit: () =>
       run(() => writer.commit()).catch((error: unknown) => {
-        // Callers forget a writer after its commit, and one that was refused still holds memory.
+        // Callers forget a writer after its commit, and a writer whose commit was refused still
+        // holds memory.
         void abort();
         throw error;
       }),
@@ -145,7 +146,7 @@ class Requests {
     });
   }
 
-  /** Harmless for a request that is no longer in the list. */
+  /** Does nothing if the request is no longer in the list. */
   private unlink(request: Request): void {
     const { older, newer } = request;
     if (older !== undefined) older.newer = newer;

@@ -23,7 +23,10 @@ const sweepEntries = 5_000;
 const pageBytesMax = 2 * 1024 * 1024;
 const firstKey = feedEntryKey({ file: 0, offset: 0 });
 
-/** The cursor before the first entry of any feed with this cursor's ID that was never trimmed. */
+/**
+ * The cursor before the first entry of this cursor's feed, provided that the feed was never
+ * trimmed.
+ */
 export const feedStartOf = (cursor: string): string => `${cursor.split(' ')[0]} ${firstKey}`;
 
 export class DeviceFeed {
@@ -117,7 +120,7 @@ export class DeviceFeed {
     }
   }
 
-  /** Above the key of every record in the log, and below that of the next. */
+  /** A key above that of every record in the log, and below that of the next record. */
   private lastKey(): string {
     const { file, offset } = this.logEnd();
     return feedEntryKey({ file, offset: Math.max(0, offset - 1) });

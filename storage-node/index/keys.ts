@@ -14,7 +14,7 @@ function hex32(value: number): string {
 
 export const formatKey = 'i';
 export const indexFormat = '3';
-/** The same layout, but its statistics may be wrong. See `store/recount.ts`. */
+/** This format has the same layout, but its statistics may be wrong. See `store/recount.ts`. */
 export const miscountedFormat = '2';
 /** The last batch that is known to be durable. */
 export const checkpointKey = 'c';

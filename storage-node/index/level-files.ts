@@ -55,7 +55,7 @@ export class LevelFiles {
       const path = joinPath(this.folder, name);
       const sizeWithoutEnd = await this.checkTable(path);
       if (sizeWithoutEnd !== undefined) {
-        // A table that is being written grows. One that does not has lost its footer.
+        // A table that is being written grows. A table that does not grow has lost its footer.
         if (before.get(name) === sizeWithoutEnd) throw damaged(path);
         this.unfinished.set(name, sizeWithoutEnd);
       }
@@ -69,7 +69,7 @@ export class LevelFiles {
     try {
       file = await this.disk.open(path, 'read');
     } catch (error) {
-      // LevelDB has compacted it meanwhile.
+      // LevelDB has compacted the table meanwhile.
       if (isFailure(error, 'missing')) return undefined;
       throw error;
     }

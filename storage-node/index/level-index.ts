@@ -85,7 +85,7 @@ function indexFailure(error: unknown, path: string): Failure {
   }
 }
 
-/** These say nothing about the health of the disk. */
+/** These failures say nothing about the health of the disk. */
 const refusals = ['disk-full', 'disk-read-only', 'too-many-open-files'];
 
 function ioFailure(error: unknown, path: string): Failure {
@@ -258,7 +258,7 @@ class LevelIndex implements IndexStore {
   }
 
   private beginReopening(): void {
-    // Its failure becomes the outage, which the waiting calls report.
+    // A failure to reopen becomes the outage, which the waiting calls report.
     void this.parts.site.watch(Promise.allSettled([this.reopen()]));
   }
 
@@ -273,7 +273,8 @@ class LevelIndex implements IndexStore {
   reopen(): Promise<void> {
     this.reopening ??= this.restartEngine().finally(() => {
       this.reopening = undefined;
-      // In one step, since a scan must take its snapshot before any later batch is applied.
+      // The calls start without an await between them, since a scan must take its snapshot before
+      // any later batch is applied.
       for (const start of this.waiting.splice(0)) start();
     });
     return this.reopening;
@@ -302,7 +303,7 @@ class LevelIndex implements IndexStore {
 
   async close(): Promise<void> {
     this.isClosed = true;
-    // Its caller has received its failure.
+    // A failure to reopen has already been reported to the waiting calls.
     await Promise.allSettled([this.reopening]);
     await this.parts.engine.close();
   }

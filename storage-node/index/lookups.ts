@@ -62,7 +62,7 @@ export class Lookups {
   filter: KeyFilter | undefined;
   private readonly index: IndexStore;
   private readonly isGathered: (key: string) => boolean;
-  // The callers of the last two bound their own work.
+  // The callers of the last two queues bound their own work.
   private readonly queues = { client: queueOf(3, 16_384), commit: queueOf(1), upkeep: queueOf(1) };
   private young = new Map<string, string | undefined>();
   private old = new Map<string, string | undefined>();
@@ -78,7 +78,9 @@ export class Lookups {
     shrinkWhenIdle(this);
   }
 
-  /** A value in `old` may be stale, but only while `young` has the key, and it is dropped first. */
+  /**
+   * A value in `old` may be stale, but only while `young` has the key, and `old` is dropped first.
+   */
   shrink(): number {
     const { oldBytes } = this;
     [this.old, this.oldBytes] = [this.young, this.youngBytes];
@@ -195,7 +197,7 @@ export class Lookups {
       return;
     }
     this.end(queue, lookup);
-    // Not between two values, so that the waiters find all that they waited for.
+    // Evict only after all values are stored, so that the waiting decisions find all of theirs.
     this.evictIfFull();
     const { newer } = lookup;
     for (const [at, key] of keys.entries())

@@ -1,6 +1,6 @@
 /** Selects the LevelDB tables to verify at startup. The background check covers the others. */
 
-/** Enough for all of a small index. */
+/** Enough to verify the whole of a small index. */
 const withPeersBytesMax = 8 * 1024 * 1024;
 /** No quorum masks a key that a single replica reports as missing. Takes a second on an SSD. */
 const aloneBytesMax = 1024 * 1024 * 1024;

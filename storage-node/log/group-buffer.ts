@@ -6,7 +6,9 @@ const memoryBytesMin = 32 * 1024;
 
 const largeRecordBytesMin = 96 * 1024;
 
-/** Space for the log's partial block. The memory is block-aligned, so padding needs none. */
+/**
+ * Space for the last, partial block of the log. The memory is block-aligned, so padding needs none.
+ */
 export const leadBytesMax: number = directBlockBytes;
 
 export function wholeBlocks(bytes: number): number {
@@ -17,11 +19,11 @@ export class GroupBuffer {
   /** Outside the records, it holds stale data of any tenant. */
   memory: Buffer;
   length = 0;
-  /** The part of it that is in large records. */
+  /** The bytes of the group that are in large records. */
   largeBytes = 0;
   private start: number;
 
-  /** Both are estimates: the group's offset in its log file, and its length. */
+  /** `expected` estimates the group's offset in its log file, and its length. */
   constructor(expected: { readonly offset: number; readonly length: number }) {
     this.start = expected.offset % directBlockBytes;
     this.memory = memoryFor(expected.length);
@@ -60,7 +62,7 @@ export class GroupBuffer {
   }
 }
 
-/** Powers of two, since each size takes a slab of the pool. */
+/** Sizes are powers of two, since each size takes a slab of the pool. */
 function memoryFor(length: number): Buffer {
   let bytes = memoryBytesMin;
   while (bytes < leadBytesMax + length) bytes *= 2;

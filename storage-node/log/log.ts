@@ -40,7 +40,7 @@ export interface LogOptions extends OpenLogFilesOptions {
   readonly deviceId: string;
   readonly fileBytes: number;
   readonly aheadBytes: number;
-  /** While it returns true, the tail is not zero-filled. */
+  /** While this returns true, the tail is not zero-filled. */
   readonly isSpaceShort?: () => boolean;
   readonly isDirect: boolean;
 }
@@ -132,7 +132,7 @@ export class Log {
     this.sizes.set(number, 0, size);
   }
 
-  /** Whether it is set to write past the page cache. */
+  /** Whether the log is set to write with direct I/O. */
   get isDirect(): boolean {
     return this.options.isDirect;
   }
@@ -149,7 +149,7 @@ export class Log {
     return this.sealedBytes + (this.tail?.size ?? 0);
   }
 
-  /** Without the zeroes ahead of the tail. */
+  /** Excludes the zero-fill ahead of the tail's end. */
   get writtenBytes(): number {
     return this.sealedBytes + (this.tail?.end ?? 0);
   }
@@ -352,7 +352,7 @@ export class Log {
     // Invariant: the file that receives writes is never removed.
     assert(number !== this.tail?.number, 'only a sealed log file is removed');
     this.removing.set(number, file);
-    // A reader that has pinned it may not have opened it yet.
+    // A reader that has pinned the file may not have opened it yet.
     await file.file.open();
     await this.options.disk.remove(file.file.path);
     await this.options.disk.syncDirectory(this.options.folder);

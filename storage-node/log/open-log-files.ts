@@ -5,7 +5,7 @@ import { LazyFile } from './lazy-file.ts';
 
 export interface LogFile {
   readonly number: number;
-  /** It may be read only while it is pinned, except with `readCached`. */
+  /** The file may be read only while it is pinned, except with `readCached`. */
   readonly file: LazyFile;
   pins: number;
   onUnpinned?: () => void;
@@ -14,7 +14,7 @@ export interface LogFile {
 export interface OpenLogFilesOptions {
   readonly disk: Disk;
   readonly folder: string;
-  /** Pinned files stay open even beyond it. */
+  /** Pinned files stay open even beyond this limit. */
   readonly openMax: () => number;
 }
 
@@ -22,7 +22,7 @@ export class OpenLogFiles {
   private readonly options: OpenLogFilesOptions;
   /** In LRU order. */
   private readonly files = new Map<number, LogFile>();
-  /** Only `close` awaits these. */
+  /** The pending closes of files. Only `close` awaits them. */
   private readonly closing = new Set<Promise<void>>();
   private closeFailure: unknown;
   private isClosed = false;
@@ -66,7 +66,9 @@ export class OpenLogFiles {
     else this.closeSoon(file);
   }
 
-  /** Resolves when those who have the file pinned now are done. Later users open it again. */
+  /**
+   * Resolves when the readers that have pinned the file so far are done. Later users open it again.
+   */
   async drain(number: number): Promise<void> {
     const file = this.files.get(number);
     if (file === undefined || file.pins === 0) return;

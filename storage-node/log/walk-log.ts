@@ -5,7 +5,10 @@ import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './r
 
 const scanChunkBytes = 1024 * 1024;
 const headBytesMax = 4096;
-/** Among dead records of this length, a read for each header costs less than reading them. */
+/**
+ * Between dead records of this length, reading only the headers costs less than reading the whole
+ * records.
+ */
 const skippedBytesMin = 256 * 1024;
 /** Covers the short records between two long ones. */
 const afterSkipBytes = 32 * 1024;

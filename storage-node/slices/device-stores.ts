@@ -24,10 +24,10 @@ export type StoreFolder = StoreName &
 export type StorePlace = number | null | string;
 
 export interface DeviceDescription {
-  /** Calls may overtake each other, so a worker ignores versions below the one that it has. */
+  /** Calls may overtake each other, so a worker ignores versions below its current version. */
   readonly version: number;
   readonly device: number;
-  /** Of the stores besides store 0, which stays in the main thread. */
+  /** The place of each store except store 0, which stays in the main thread. */
   readonly places: readonly (readonly [store: number, place: StorePlace])[];
   /** Present while the device serves. Only slices in `writable` are known to every worker. */
   readonly slices?: { readonly map: SliceMap; readonly writable: SliceMap } | undefined;
@@ -40,9 +40,9 @@ export interface DeviceDescription {
 
 /** The devices that must serve while a store of this one is closed. */
 export interface OtherReplicas {
-  /** Asks them whether their replicas of these stores work. */
+  /** Asks the devices whether their replicas of these stores work. */
   serve(stores: readonly number[]): Promise<boolean>;
-  /** Whether those in this process have all their stores open at this moment. */
+  /** Whether the devices in this process have all their stores open at this moment. */
   areOpen(): boolean;
 }
 
@@ -102,7 +102,7 @@ export class DeviceStores {
     return this.description.slices?.map;
   }
 
-  /** A new value at each step of a move. */
+  /** Changes to a new array at each step of a move. */
   get places(): DeviceDescription['places'] {
     return this.description.places;
   }
@@ -155,7 +155,7 @@ export class DeviceStores {
     return this.changes.within('', work);
   }
 
-  /** From then on every worker raises its fences in this store too. */
+  /** Once the store is open, every worker raises its fences in this store too. */
   async open(spec: StoreFolder): Promise<void> {
     const { store } = spec;
     const host = this.parts.threads.workerOf(store);
@@ -211,7 +211,7 @@ export class DeviceStores {
     await this.change({ refusal: [code, message], slices: undefined, places: [] });
   }
 
-  /** While it is held, the views reject everything but `status`. */
+  /** While the device is held, the views reject everything but `status`. */
   readonly hold = async (isHeld: boolean): Promise<void> => void (await this.change({ isHeld }));
 
   /** `listener` is called at the next write, at most once for each worker. */

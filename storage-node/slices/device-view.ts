@@ -10,8 +10,9 @@ type Reads = Pick<
 >;
 
 /**
- * A member without witnesses holds its devices, and must still say what a recovery would keep. What
- * the result reads may be outdated, so it must reach no client. Its writes obey the hold.
+ * A member without witnesses holds its devices, and must still say what a recovery would keep.
+ * Reads through the returned device may be outdated, so they must reach no client. Writes still
+ * obey the hold.
  */
 export function readingWhileHeld(device: DeviceService & { [unheld]?: Reads }): DeviceService {
   const reads = device[unheld];
@@ -24,7 +25,7 @@ export class DeviceView {
   /** Called once, at the next write. */
   onWrite: (() => void) | undefined;
   private open: DeviceService | undefined;
-  /** `open`, unless it is held. */
+  /** The same as `open`, unless the device is held. */
   private served: DeviceService | undefined;
   private isHeld = false;
   private refusal: Failure;

@@ -1,4 +1,7 @@
-/** Falls back to store 0 for blobs of earlier releases, whose ID names a slice once in 2^27. */
+/**
+ * Falls back to store 0 for blobs of earlier releases, whose ID appears to name a slice in one case
+ * of 2^27.
+ */
 import { isFailure } from '#common';
 import type { DeviceService } from '#wire';
 

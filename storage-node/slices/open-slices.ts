@@ -65,9 +65,9 @@ class Slices implements SliceKeeper {
   private readonly identity: DeviceIdentity;
   private readonly options: SlicesOptions;
   private map = firstSliceOnly;
-  /** The map that all workers may write by. */
+  /** The slice map that all workers know, and may use for writes. */
   private shared: SliceMap | undefined;
-  /** Slices that wait to be recorded. They take the steps together. */
+  /** Slices that wait to be recorded. They go through the steps together. */
   private readonly requested = new Set<number>();
   private isClosed = false;
 
@@ -129,7 +129,8 @@ class Slices implements SliceKeeper {
     for (const next of batchesOf(those(true))) {
       if (this.isClosed || !(await this.isHealthy()) || !(await replicas.serve(next))) return;
       await stores.exclusively(async () => {
-        // Invariant: nothing is awaited between this check and the pause, which others then see.
+        // Invariant: nothing is awaited between this check and the pause, which other moves then
+        // see.
         if (!this.isClosed && replicas.areOpen()) await move(await stores.pause(those(true, next)));
       });
     }
@@ -168,7 +169,7 @@ class Slices implements SliceKeeper {
     }
   }
 
-  /** A device without space for another store continues with those that it has. */
+  /** A device without space for another store continues with its existing stores. */
   private async addStore(store: number): Promise<boolean> {
     try {
       const { state, refilling = false } = await this.first.status();
@@ -262,7 +263,7 @@ const batchesOf = (stores: readonly number[]): number[][] =>
     stores.slice(batch * movesMax, (batch + 1) * movesMax),
   );
 
-/** Waits for all before it fails, so that no store opens after its device was closed. */
+/** Waits for all of the work before failing, so that no store opens after its device was closed. */
 async function allDone<T>(work: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(work);
   return await Promise.all(work);

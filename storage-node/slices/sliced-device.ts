@@ -72,7 +72,7 @@ export function slicedDevice(
     const epoch = Math.max(...epochs);
     // A store that was added meanwhile may have copied the fences before this one was raised.
     const hasAll = now.layout.fenced.length === fenced.length;
-    // A higher fence that reached only some stores must first be raised on all.
+    // A higher fence that reached only some stores must first be raised on all of them.
     if (hasAll && epochs.every((one) => one === epoch)) return epoch;
     return await raiseFence({ ...fence, epoch });
   };

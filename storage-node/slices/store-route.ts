@@ -1,7 +1,7 @@
 /**
- * A worker's way to a store that can move between workers. Calls wait while it moves. During a long
- * move they are refused as store-moving at intervals, so that callers can tell it from a device
- * that does not answer, and call again.
+ * A worker's route to a store that can move between workers. Calls wait while the store moves.
+ * During a long move they are refused as store-moving at intervals, so that callers can tell a move
+ * from a device that does not answer, and call again.
  */
 import { type Clock, Failure, type Timer, unlessLate } from '#common';
 import type { BlobWriter, DeviceService, DeviceStatus } from '#wire';

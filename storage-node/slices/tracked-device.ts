@@ -7,7 +7,7 @@ import { type DeviceIdentity, hasIdentity } from '../store/identity.ts';
 import type { DeviceStores } from './device-stores.ts';
 
 export interface TrackedDevice extends Pick<DeviceStores, 'hold' | 'onNextWrite'> {
-  /** As it was found. A device without a readable position has an empty one. */
+  /** The position that was found on the disk. It is empty if none was readable. */
   readonly lineage: Lineage;
   /** Durable when it resolves. Calls must not overlap. */
   save(lineage: Lineage): Promise<void>;

@@ -51,7 +51,7 @@ export class WorkerStores {
   private readonly opened = new Map<number, { service: DeviceService; store: DeviceStore }>();
   /** By generation, a number that increases with each announcement. */
   private readonly parts = new Map<number, Part>();
-  // These are used in the main thread only.
+  // The following fields are used in the main thread only.
   private readonly handles = new Map<number, DeviceStores>();
   private readonly workers = new Set([0]);
   private readonly placing = new Set<DeviceStores>();
@@ -165,7 +165,8 @@ export class WorkerStores {
     const areOpen = () => devices().every(([, one]) => one === own || one.isWhole);
     const serve = async (stores: readonly number[]) => {
       if (!areOpen()) return false;
-      // The device's own stores too, which would not open again without their index process.
+      // The device's own stores are probed too, since they would not open again without their index
+      // process.
       const probes = devices().flatMap(([generation, { view }]) =>
         stores.map((store) => {
           const routed = this.partOf(generation).routes.get(store)?.service;
@@ -178,7 +179,10 @@ export class WorkerStores {
     return { serve, areOpen };
   }
 
-  /** Waits while the device's moves advance. A hung one must not keep others' stores closed. */
+  /**
+   * Waits while the device's moves advance. A hung move must not keep the stores of other devices
+   * closed.
+   */
   private async unlessHung(stores: DeviceStores, placed: Promise<void>): Promise<void> {
     const isPlaced = placed.then(() => true);
     for (;;) {

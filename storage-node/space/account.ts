@@ -1,6 +1,6 @@
 /**
- * The account of one file system, in memory that all worker threads share. It has what a poll of
- * the free space cannot show: writes in flight, writes since that poll, and compactions' claims.
+ * The account of one file system, in memory that all worker threads share. It records what a poll
+ * of the free space cannot show: writes in flight, writes since that poll, and compactions' claims.
  */
 import type { Disk } from '#common';
 
@@ -8,9 +8,9 @@ import type { Disk } from '#common';
 const unitBytes = 256;
 
 const wordIndex = {
-  /** Admitted, and not written yet. */
+  /** Bytes that were admitted, and are not written yet. */
   held: 0,
-  /** Written. It wraps, so only differences are meaningful. */
+  /** Bytes that were written. The counter wraps, so only differences are meaningful. */
   charged: 1,
   /** The sum of the claims, written or not. A compaction gives back at least its claim. */
   claimed: 2,

@@ -18,7 +18,10 @@ export class Allowance {
   private readonly space: Space;
   private readonly liveBytes: () => LiveBytes;
   private reportedBytes: number;
-  /** Deletions do not raise an allowance: their space may be uncompacted, or used again. */
+  /**
+   * Deletions do not raise an allowance: the freed space may not be compacted yet, or may be in use
+   * again.
+   */
   private readonly leastBytes = new Map<FreeingClass, number>();
 
   constructor(space: Space, liveBytes: () => LiveBytes) {

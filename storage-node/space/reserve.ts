@@ -16,7 +16,10 @@ const floors = {
 
 /** Compactions share this part of the reserve, and half of the space beyond it. */
 export const claimShare = 1 / 4;
-/** They leave this part to tombstones, the indexes, the logs and the control plane's database. */
+/**
+ * Compactions leave this part to tombstones, the indexes, the logs and the control plane's
+ * database.
+ */
 export const claimFloor = 1 / 4;
 
 /** The floor of a write marked `frees` if the file system's stores have shrunk by its size. */

@@ -35,7 +35,7 @@ const unpolledShare = 1 / 256;
 const unpolledBytesMin = 1024 * 1024;
 /** After this long, a poll of the free space overrides an earlier rejection as full. */
 const refusalRememberedMs = 10_000;
-/** The ballast grows only above this, so that a release is not undone at once. */
+/** The ballast grows only above this much free space, so that a release is not undone at once. */
 const refillFloorBytes = 16 * pieceBytes;
 
 export class Space {
@@ -80,7 +80,10 @@ export class Space {
     return Math.max(0, Math.floor(this.usableBytes - this.reserveBytes));
   }
 
-  /** The space with the reserve. Claims come out of the reserve first, since they return. */
+  /**
+   * The space including the reserve. Claims come out of the reserve first, since compactions give
+   * them back.
+   */
   get usableBytes(): number {
     return this.leftBytes + Math.min(this.account.claimedBytes, this.reserveBytes * claimShare);
   }
@@ -149,13 +152,13 @@ export class Space {
     return this.account.claimedBytes > 0;
   }
 
-  /** What a compaction may claim now without ballast. A sole one may go below the floor. */
+  /** What a compaction may claim now without ballast. A sole compaction may go below the floor. */
   get offerBytes(): number {
     const shared = this.claimableBytes;
     return Math.max(0, shared, this.isClaimed ? 0 : this.leftBytes / 4);
   }
 
-  /** What is left of the share of all compactions. Negative if they have more. */
+  /** What is left of the share of all compactions. Negative if they have claimed more. */
   private get claimableBytes(): number {
     const { reserveBytes, leftBytes } = this;
     const { claimedBytes } = this.account;
@@ -201,7 +204,7 @@ export class Space {
     };
   }
 
-  /** Tells the writers of other stores whether waiting for this one can help them. */
+  /** Tells the writers of other stores whether waiting for this store can help them. */
   set canReclaim(canReclaim: boolean) {
     this.account.countReclaimers(Number(canReclaim) - Number(this.isReclaimer));
     this.isReclaimer = canReclaim;
@@ -284,8 +287,9 @@ export class Space {
   }
 
   /**
-   * Polls, and tries whether a quota has room again if it last refused `pauseMs` ago. The ballast
-   * is refilled before new data may come, since a quota knows nothing of the reserve.
+   * Polls the free space. If a quota last refused a write at least `pauseMs` ago, also tests
+   * whether the quota has room again. The ballast is refilled before new data may come, since a
+   * quota knows nothing of the reserve.
    */
   async check(pauseMs = refusalRememberedMs): Promise<void> {
     const { clock, ballast } = this.options;
@@ -314,7 +318,7 @@ export class Space {
     const atMs = this.options.clock.monotonicMs();
     this.trouble = { state, atMs };
     if (state !== 'full') return;
-    // The next poll lowers it to what the file system calls free.
+    // The next poll lowers this to the space that the file system reports as free.
     this.deniedBytes = Number.POSITIVE_INFINITY;
     this.deniedAtMs = atMs;
   }
@@ -332,7 +336,7 @@ export class Space {
     return this.polling;
   }
 
-  /** Unlike `refresh`, it never joins a poll that began before the call. */
+  /** Unlike `refresh`, this never joins a poll that began before the call. */
   async refreshAnew(): Promise<void> {
     await this.polling;
     await this.refresh();

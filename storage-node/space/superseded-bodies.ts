@@ -27,7 +27,10 @@ interface Successor {
   readonly version: Version;
 }
 
-/** They hold the copies of an unfinished compaction, and the deletions that started it. */
+/**
+ * This many of the newest files hold the copies of an unfinished compaction, and the deletions that
+ * started it.
+ */
 const newestFiles = 3;
 const successorsMax = 500_000;
 
@@ -82,7 +85,7 @@ const supersedes = (successor: Successor | undefined, head: RecordHead): boolean
   successor.group > head.group &&
   compareVersions(successor.version, head.version) >= 0;
 
-/** Empty for a record that neither has a body nor replaces one. */
+/** Empty for a record that neither has a body nor replaces a body. */
 function nameOf({ type, hash, table, partition, sort }: RecordHead): string {
   switch (type) {
     case recordTypes.accept:

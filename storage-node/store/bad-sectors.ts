@@ -1,7 +1,8 @@
 /**
  * The rows and blobs that the disk has failed to read, in a store without other replicas. They
- * count as corrupt, so that verification names them and repair replaces them. Only memory records
- * that, and each is read again after a pause: the error may pass, and this is the only copy.
+ * count as corrupt, so that verification names them and repair replaces them. The list is kept only
+ * in memory, and each record is read again after a pause: the error may pass, and this is the only
+ * copy.
  */
 import {
   alignedPool,
@@ -54,7 +55,7 @@ export class BadSectors {
     return this.records.has(name);
   }
 
-  /** Call it when the record has been read, replaced or deleted. */
+  /** Call this when the record has been read, replaced or deleted. */
   forget(name: string): void {
     this.records.delete(name);
   }
@@ -83,7 +84,9 @@ export class BadSectors {
     this.records.set(name, { range: { offset, length }, dueMs });
   }
 
-  /** Rethrows, unless it is an I/O error on a disk that can still read its newest log file. */
+  /**
+   * Rethrows, unless the error is an I/O error on a disk that can still read its newest log file.
+   */
   async checkIsLocal(error: unknown): Promise<void> {
     const { log, logger } = this.parts;
     if (!isFailure(error) || error.code !== 'disk-error') throw error;

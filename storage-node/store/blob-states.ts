@@ -46,7 +46,10 @@ export class BlobStates {
     return this.parts.index.decide(queue, () => this.keysOf(key), decision);
   }
 
-  /** Without a lookup in the index, so undefined also for a blob that was not used lately. */
+  /**
+   * Does not look in the index, so the result is also undefined for a blob that was not used
+   * lately.
+   */
   cached(key: BlobKey): BlobState | undefined {
     return this.cache.get(keyTexts.getOrInsertComputed(key, blobKeyText));
   }

@@ -75,7 +75,7 @@ class Group {
       this.resolve = resolve;
       this.reject = reject;
     });
-    // The callers await it, but a group of index-only changes may have no waiter.
+    // The callers await this promise, but a group of index-only changes may have no waiter.
     this.done.catch(() => {});
   }
 

@@ -45,7 +45,7 @@ export interface DeviceParts {
 }
 
 export interface DeviceDependencies {
-  /** Of the device, which is that of its folder. */
+  /** The name of the device, which is that of its folder. */
   readonly name: string;
   readonly folder: string;
   readonly settings: StorageNodeSettings;

@@ -70,7 +70,10 @@ const pageFor = (limit: number): number => Math.max(1, Math.min(limit, pageEntri
 
 export class DeviceScans {
   private readonly parts: DeviceScanParts;
-  /** A scan has found the quarantine empty, so the frequent polls of it can rely on its count. */
+  /**
+   * A scan has found the quarantine empty, so the frequent polls of the quarantine can rely on the
+   * ledger's count.
+   */
   private isCountConfirmed = false;
 
   constructor(parts: DeviceScanParts) {

@@ -91,7 +91,7 @@ export class DiskDevice implements DeviceStore {
   private readonly strayJob: RunningJob | undefined;
   private readonly metrics: Metrics;
   private readonly turns: Turns;
-  /** From the time of opening, and small enough for the sum over a device's stores. */
+  /** Derived from the time of opening, and small enough to be summed over a device's stores. */
   private readonly firstMark: number;
   private readonly stop = new AbortController();
 

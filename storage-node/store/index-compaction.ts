@@ -4,7 +4,10 @@ import type { Ledger } from './ledger.ts';
 
 /** A step rewrites the tables of this many entries, so that none makes the disk look hung. */
 const stepEntries = 20_000;
-/** A dead record leaves about this much: its entry, and the one that replaced or deleted it. */
+/**
+ * A dead record leaves about this many bytes in the index: its entry, and the entry that replaced
+ * or deleted it.
+ */
 const staleBytesPerRecord = 128;
 const staleShareMax = 1 / 4;
 const staleBytesMin = 256 * 1024;
@@ -21,7 +24,8 @@ export class IndexCompaction {
   constructor(index: IndexStore, ledger: Ledger) {
     this.index = index;
     this.ledger = ledger;
-    // Of earlier runs it is only known that an entry is not twice as large as its record.
+    // The stale entries of earlier runs are estimated: an entry is less than twice as large as its
+    // record.
     const staleBytes = Math.max(0, index.sizeBytes - 2 * ledger.liveBytes);
     this.cleanRecords = -staleBytes / staleBytesPerRecord;
   }

@@ -28,7 +28,7 @@ export function encodeCleanClose(slots: Slots, batch: number): string {
 function readClean(text: string, batch: number): Clean | undefined {
   const parsed: unknown = JSON.parse(text);
   if (typeof parsed !== 'object' || parsed === null) return undefined;
-  // The record of an earlier close, whose deletion LevelDB lost.
+  // This is the record of an earlier close, whose deletion LevelDB lost.
   if (!('batch' in parsed) || parsed.batch !== batch) return undefined;
   if (!('nextSlot' in parsed) || !('free' in parsed)) return undefined;
   const { nextSlot, free } = parsed;

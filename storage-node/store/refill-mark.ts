@@ -22,7 +22,7 @@ export class RefillMark {
   private readonly rebuildPath: string;
   active: boolean;
   lacksFragments = false;
-  /** While active: the device still has the data of an earlier state. */
+  /** During a refill, whether the device still has the data of an earlier state. */
   isRolledBack = false;
 
   private constructor(disk: Disk, folder: string, active: boolean) {

@@ -28,7 +28,7 @@ export interface ReplayedRecord {
   /** Undefined if it fails its checksum. */
   readonly meta: Buffer | undefined;
   readonly bodyIsGood: boolean;
-  /** Only a body that the index holds. */
+  /** Present only for a body that the index holds. */
   readonly body?: Buffer | undefined;
 }
 

@@ -65,7 +65,7 @@ export class RowPurger {
     const { row, promise } = this.parts.registers.current(named(key));
     // A quarantined row must be repaired first.
     if (row === undefined || row.lost) return undefined;
-    // Purging it would raise the fence, and so the versions of all new rows, to a wrong date.
+    // Purging the row would raise the fence, and so the versions of all new rows, to a wrong date.
     const aheadUs = Math.max(version.timeUs, this.parts.clock.earliestUs()) + farAheadUs;
     if (row.deleted && (promise?.ballot.timeUs ?? 0) > aheadUs) return undefined;
     const state = { accepted: row.version, promised: promise?.ballot };

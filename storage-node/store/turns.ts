@@ -1,12 +1,12 @@
 /**
- * Serializes the background work of a thread's stores on one disk. A turn includes the pause after
+ * Serializes the background work of a thread's stores on one disk. A step includes the pause after
  * its work, which the caller does not await. Different disks share only the thread's time.
  */
 import { type Clock, isFailure, type Metrics } from '#common';
 
 export interface Turn<T> {
   readonly clock: Clock;
-  /** The pause as a multiple of the working time. A failed turn has none. */
+  /** The pause as a multiple of the working time. A failed step has no pause. */
   readonly restRatio: (result: T) => number;
   readonly signal: AbortSignal;
 }
@@ -24,7 +24,7 @@ const threadMsMax = 10;
 const servingRate = 100;
 
 export class Turns {
-  /** Whether there was client load between the last two turns. */
+  /** Whether there was client load between the last two steps. */
   isServing = false;
   private last: Promise<void> = Promise.resolve();
   private requests = 0;
@@ -99,7 +99,7 @@ async function rest(ms: number, { clock, signal }: Pick<Turn<never>, 'clock' | '
 // Keyed by the metrics registry, which identifies a process, also in simulations.
 const ofProcess = new WeakMap<Metrics, Turns>();
 
-/** For stores whose disk is not known. */
+/** The pacer of the stores whose disk is not known. */
 export function turnsOf(metrics: Metrics): Turns {
   let turns = ofProcess.get(metrics);
   if (turns === undefined) {

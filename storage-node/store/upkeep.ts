@@ -1,11 +1,12 @@
 /**
  * A store's background work: checkpoints, the ballast, compaction and the check of the index.
  *
- * 1. While the store is in use, it takes a step every `upkeepIdleMs`, and more while there is work.
+ * 1. While the store is in use, the job takes a step every `upkeepIdleMs`, and more while there is
+ *    work.
  * 2. A review, once a minute, removes the blob files that were not reused, and may seal the tail.
- * 3. When nothing has died for three reviews, it gives back all that exceeds the store's bound.
- * 4. When nothing was written either, it sleeps. A write wakes it, and so do many reads, the scrub
- *    and a shortage of space.
+ * 3. When nothing has died for three reviews, the store frees all dead space above its limit.
+ * 4. When nothing was written either, the job sleeps. A write wakes it, and so do many reads, the
+ *    scrub and a shortage of space.
  */
 import { type StepOutcome, startJob, type WakeableJob } from '#common';
 import { isDiskFull } from '../space/space.ts';
@@ -18,18 +19,24 @@ import type { Turns } from './turns.ts';
 /** Multiplies pauses under client load, while dead bytes are below this share of free space. */
 const servingPatience = 3;
 const patientShare = 1 / 4;
-/** While space is plentiful, one compaction step delays requests by at most this. */
+/** While space is plentiful, one compaction step delays requests by at most this long. */
 const stepMsMax = 1;
 const reviewMs = 60_000;
 /** A sleeping store still checks its files and the free space. */
 const sleepMs = 600_000;
-/** For a store that could free space for the writers of other threads, which cannot wake it. */
+/**
+ * The sleep of a store that could free space for the writers of other threads, which cannot wake
+ * it.
+ */
 const lightSleepMs = 10_000;
 /** At most a thirtieth of the time, which verifies 100 MB within a minute. */
 const indexCheckPace = { restRatio: 30, idleMs: 15_000 };
 /** Lookups do not verify checksums, so an index that is read this often is checked again. */
 const readsPerCheck = 1000;
-/** Of the log. Its index entries stay in LevelDB's write-ahead log until a checkpoint. */
+/**
+ * Bytes of log between checkpoints. Their index entries stay in LevelDB's write-ahead log until a
+ * checkpoint.
+ */
 const uncheckedBytesMax = 256 * 1024;
 
 export class Upkeep {
@@ -39,7 +46,7 @@ export class Upkeep {
   private readonly jobs: WakeableJob[];
   private nextFileCheckMs = 0;
   private nextReviewMs: number;
-  /** Since the last review, and between the last two. */
+  /** Whether the store was used since the last review, and between the last two reviews. */
   private isUsed = true;
   private wasUsed = true;
   private isAsleep = false;
@@ -60,7 +67,7 @@ export class Upkeep {
         restRatio: (outcome) => (outcome === 'busy' ? this.restRatio() : 0),
       });
     const idleMs = () => Math.max(settings.upkeepIdleMs, this.isAsleep ? this.sleepMs : 0);
-    // `Turns` does the pacing.
+    // `BackgroundPacer` does the pacing.
     const pace = { clock, log, subject, restRatio: 0, idleMs };
     this.jobs = [startJob({ name: 'device-upkeep', step }, pace)];
     if (index.checkFiles === undefined) return;
@@ -160,7 +167,7 @@ export class Upkeep {
     return this.parts.compaction.churn.isOver ? await this.shrink() : 'idle';
   }
 
-  /** What is left to give back when the log is within its bound. */
+  /** Frees the remaining space once the log is within its limit. */
   private async shrink(): Promise<StepOutcome> {
     const { committer, space } = this.parts;
     if (space.state !== 'ok') return 'idle';
@@ -196,7 +203,7 @@ export class Upkeep {
     await space.refreshAnew();
   }
 
-  /** Not at every step, since compaction takes a thousand steps a second. */
+  /** Does not check at every step, since compaction takes a thousand steps a second. */
   private async checkFilesAtTimes(): Promise<void> {
     const { clock, settings, isInWorker = false } = this.around;
     const nowMs = clock.monotonicMs();

@@ -1,4 +1,4 @@
-/** Whose each port of a model is, and whether the owner of its network trusts it. */
+/** Finds the project that owns each port, and whether the network's owner trusts the port. */
 import { functionOwner } from '../functions/interface.ts';
 import type { Subnet } from '../model/document.ts';
 import type { Port } from '../model/documents.ts';

@@ -310,7 +310,7 @@ export class Containers extends PartialDriver implements Hypervisor {
   }
 }
 
-/** By its init system, or by the watchdog that has cut its power. */
+/** Whether the container's init system, or the watchdog that stopped it, asked for a reboot. */
 function isRebootRequested(container: Container): boolean {
   if (hasStalled(container)) return findStarted(container) !== undefined;
   const status = ifThere(() => fs.readFileSync(container.path('exits', container.name), 'utf8'));

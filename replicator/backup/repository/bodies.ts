@@ -7,7 +7,7 @@ import { damaged, pathOf, type Repository, unlessDamaged } from './repository.ts
 export const Body = Type.Object({
   file: Type.String(),
   size: Type.Number(),
-  /** In a pack: the offset of its message, and the size of the pack. */
+  /** For a body in a pack: the offset of its message, and the size of the pack. */
   at: Type.Optional(Type.Number()),
   of: Type.Optional(Type.Number()),
 });

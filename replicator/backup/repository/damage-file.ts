@@ -16,7 +16,7 @@ const validator = Compile(
 const readDamage = async (repository: Repository): Promise<readonly string[]> =>
   (await unlessDamaged(repository.readJson(damageFile, validator)))?.backups ?? [];
 
-/** Writes only a change. */
+/** Writes the file only if its content changes. */
 export async function updateDamage(
   repository: Repository,
   change: (ids: readonly string[]) => readonly string[],

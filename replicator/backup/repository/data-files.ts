@@ -4,7 +4,7 @@ import { type Random, randomHex } from '#common';
 import type { FileStore } from './file-store.ts';
 import { isVolumeData, type Repository } from './repository.ts';
 
-/** `bytes` is its length at the target, if that is known. */
+/** `bytes` is the file's length at the target, if that is known. */
 export interface StoredFile {
   readonly path: string;
   readonly bytes?: number | undefined;
@@ -15,9 +15,12 @@ export type Listing = Awaited<ReturnType<typeof readListing>>;
 const setBits = 2 ** 28;
 const pageBytes = 4_096;
 
-/** It may claim a file that was never added. Each set errs on other files. */
+/**
+ * A set with false positives: it may report a file that was never added. Each set errs on different
+ * files.
+ */
 export class FileSet {
-  /** Allocated as they are needed. */
+  /** Pages are allocated as they are needed. */
   private readonly pages = new Map<number, Uint8Array>();
   private readonly salt: string;
 

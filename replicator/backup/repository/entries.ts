@@ -10,7 +10,7 @@ const BucketRecord = Type.Object({
   policy: Type.String(),
   metadata: Fields,
   system: Fields,
-  /** Whether S3 finds it without its account. */
+  /** Whether S3 finds the bucket without its account. */
   ownsName: Type.Boolean(),
 });
 export type BucketRecord = Static<typeof BucketRecord>;
@@ -41,7 +41,7 @@ export const objectPrefix = 'object\0';
 export const volumeKey = (project: string, id: string): string =>
   `${volumePrefix}${project}\0${id}`;
 
-/** It is also the prefix of the bucket's versions. */
+/** A bucket's key is also the prefix of the bucket's versions. */
 export const bucketKey = ({ account, name }: ContainerName): string =>
   `${objectPrefix}${account}\0${name}\0`;
 

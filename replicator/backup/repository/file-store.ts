@@ -46,7 +46,7 @@ export const BackupTarget = Type.Object({
   caFile: optionalText,
   addressingStyle: Type.Optional(Type.Enum(['path', 'virtual'])),
   bucket: Type.String(),
-  /** Without a slash at either end. It may be empty. */
+  /** The prefix has no slash at either end, and may be empty. */
   prefix: Type.String(),
   /** The versions that were current at this time are read, and nothing can be written. */
   asOfMs: Type.Optional(Type.Number()),

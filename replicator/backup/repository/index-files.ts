@@ -6,7 +6,7 @@ const copyOf = (file: string): string => `${file}.1`;
 
 export const withCopies = (files: readonly string[]): string[] => [...files, ...files.map(copyOf)];
 
-/** Returns its name. */
+/** Returns the file's name. */
 export async function writeIndexFile(repository: Repository, generation: string, value: unknown) {
   const file = repository.newFile(generation);
   await inParallel(withCopies([file]), 2, (name) => repository.writeJson(pathOf(name), value));

@@ -1,6 +1,6 @@
 /**
  * Reads the sorted index of a backup. The manifest names branches, a branch names leaves, and a
- * leaf is a list of files, each with the changes to those before it.
+ * leaf is a list of files, each with the changes to the files before it.
  */
 import { LRUCache } from 'lru-cache';
 import { type Static, Type } from 'typebox';
@@ -13,7 +13,7 @@ import { type Repository, unlessDamaged } from './repository.ts';
 export const IndexNode = Type.Object({ last: Type.String(), files: Type.Array(Type.String()) });
 export type IndexNode = Static<typeof IndexNode>;
 
-/** With it, a walk passes over the parts of the index that are damaged. */
+/** With this callback, a walk skips the parts of the index that are damaged. */
 export type OnDamage = (damage: Failure) => void;
 
 export interface ReadLeaf {
@@ -22,7 +22,7 @@ export interface ReadLeaf {
 }
 
 const leavesAhead = 4;
-/** A scan reads ahead only after these: a lookup may begin at the very end of a leaf. */
+/** A scan reads ahead only after this many leaves: a lookup may begin at the very end of a leaf. */
 const singleLeaves = 2;
 
 const branchFile = Compile(Type.Array(IndexNode));
@@ -50,7 +50,7 @@ export class IndexReader {
       yield* startingAt(await orNone(this.leavesOf(branch), onDamage), from, lastOf);
   }
 
-  /** As `leaves`, with their entries. It reads ahead. */
+  /** Like `leaves`, but also yields the entries of each leaf, and reads ahead. */
   walk(from = '', onDamage?: OnDamage): AsyncGenerator<ReadLeaf, void> {
     return this.withEntries(this.leaves(from, onDamage), onDamage);
   }
@@ -80,7 +80,7 @@ export class IndexReader {
       await Promise.allSettled([reading]);
       return { leaf, reading };
     };
-    // Damage is reported in its turn, and only if the consumer gets that far.
+    // Damage is reported in the order of the leaves, and only if the consumer gets that far.
     for await (const { leaf, reading } of readAhead(leaves, { inFlightMax: leavesAhead }, read))
       yield { leaf, entries: await orNone(reading, onDamage) };
   }

@@ -60,7 +60,7 @@ export async function createRepository(
   options: { readonly passphrase: string; readonly cloudId: string; readonly random: Random },
 ): Promise<Access> {
   const { cloudId, random } = options;
-  // Pruning deletes files, and must never meet those of somebody else.
+  // Pruning deletes files, and must never meet somebody else's files.
   const [other] = await store.list('');
   if (other !== undefined)
     throw new Failure(
@@ -74,7 +74,7 @@ export async function createRepository(
   return access;
 }
 
-/** In base64. */
+/** Returns the key file in base64. */
 export async function keyFileOf(
   { id, cloudId, key }: Pick<Access, 'id' | 'cloudId' | 'key'>,
   options: { readonly passphrase: string; readonly random: Random },

@@ -1,4 +1,4 @@
-/** A backup exists once its manifest does, which is written after all that it names. */
+/** A backup exists once its manifest does, which is written after all the files that it names. */
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import { Failure, inParallel } from '#common';
@@ -20,7 +20,7 @@ export type Manifest = Static<typeof Manifest>;
 
 export interface ListedBackup {
   readonly id: string;
-  /** Undefined if it is damaged. */
+  /** Undefined if the manifest is damaged. */
   readonly manifest: Manifest | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface BackupChoice {
   readonly atMs?: number | undefined;
 }
 
-/** Without a choice, the newest. */
+/** Without a choice, returns the newest backup's manifest. */
 export async function getManifest(
   repository: Repository,
   { id, atMs }: BackupChoice,

@@ -1,4 +1,4 @@
-/** The files that a backup names. Those of volumes are only taken from the listing here. */
+/** The files that a backup names. The files of volumes are only taken from the listing here. */
 import { readAhead } from '#common';
 import { type Body, chunkFile, chunksOf } from './bodies.ts';
 import { listFiles, type StoredFile } from './data-files.ts';
@@ -15,7 +15,10 @@ import {
   volumesFolder,
 } from './repository.ts';
 
-/** `what` is the first thing that needs it, and `bodies` are those that it has a part of. */
+/**
+ * `what` is the first thing that needs the file, and `bodies` are the bodies of which the file
+ * holds a part.
+ */
 export type NamedFile = StoredFile & { readonly what: string; readonly bodies?: Body[] };
 
 const inFlightMax = 4;

@@ -1,12 +1,13 @@
 /**
  * Deletes the backups that are past the retention, and the files that only they name.
  *
- * 1. Find the newest backup that may displace the earlier ones. It stays, with all later.
- * 2. Mark the files of each of these whose parent is not among them.
+ * 1. Find the newest backup that may displace the earlier ones. That backup and all later ones
+ *    stay.
+ * 2. Mark the files of each remaining backup whose parent is not among them.
  * 3. Delete the earlier manifests, and then the unmarked files of earlier generations.
  *
  * Invariant: a backup names only files of its own generation and files that its parent names. So
- * the marks also cover all later backups, and one that is being written.
+ * the marks also cover all later backups, and a backup that is being written.
  */
 import { assert, inParallel } from '#common';
 import { type BackupSummary, needsEarlier } from '../schemas.ts';

@@ -76,7 +76,7 @@ export class Repository {
     return `${generation}-${randomHex(this.random, 12)}`;
   }
 
-  /** The result opens only at this offset of this file. */
+  /** The result can be decrypted only at this offset of this file. */
   encrypt(name: string, offset: number, bytes: Buffer): Buffer {
     const nonce = this.random.bytes(gcmNonceBytes);
     return encryptGcm(this.keyOf(name), bytes, { nonce, aad: String(offset) });
@@ -97,7 +97,9 @@ export class Repository {
     return this.decrypt(name, range?.offset ?? 0, await this.get(name, stored));
   }
 
-  /** Fetches messages of a pack with one request. The result opens each, as `read` does. */
+  /**
+   * Fetches messages of a pack with one request. The result decrypts each message, as `read` does.
+   */
   async readMessages(
     name: string,
     ranges: readonly ByteRange[],
@@ -120,7 +122,7 @@ export class Repository {
   async readJson<T>(name: string, validator: Validator<T>): Promise<T> {
     const value: unknown = JSON.parse(zstdDecompressSync(await this.read(name)).toString());
     if (validator.Check(value)) return value;
-    // It is authentic, so it must not count as damage, which pruning may pass over.
+    // The file is authentic, so it must not count as damage, which pruning may skip.
     throw newerBackup();
   }
 

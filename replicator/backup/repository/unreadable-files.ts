@@ -1,6 +1,6 @@
 /**
  * A store with checksums of its own never returns a damaged file. It answers 503 or closes the
- * connection, as in an outage. Only another file tells the two apart.
+ * connection, as in an outage. Only a read of another file tells damage from an outage.
  */
 import { LRUCache } from 'lru-cache';
 import { Failure, isFailure } from '#common';
@@ -8,7 +8,10 @@ import { below, type FileStore, keyNames } from './file-store.ts';
 
 const rememberedMax = 100;
 
-/** Unlike other damage, it may be a partial outage, so a restore waits before it gives up. */
+/**
+ * Unlike other damage, an unreadable file may be due to a partial outage, so a restore waits before
+ * it gives up.
+ */
 export const isUnreadable = (error: unknown): boolean =>
   isFailure(error, 'corrupt') &&
   (isFailure(error.cause, 'unreachable') || isUnreadable(error.cause));

@@ -1,10 +1,16 @@
-/** One cloud writes to a repository. A restored one can take it over from its original. */
+/**
+ * One cloud writes to a repository. A restored cloud can take the repository over from its
+ * original.
+ */
 import { Failure, randomHex } from '#common';
 import { type Repository, unlessDamaged } from './repository.ts';
 
 const writerFile = 'writer';
 
-/** Returns the writer's ID. A cloud that still holds the target writes nothing: it may be full. */
+/**
+ * Returns the writer's ID. A cloud that still holds the target writes nothing: the target may be
+ * full.
+ */
 export async function claimRepository(repository: Repository, known?: string): Promise<string> {
   if (known !== undefined && known === (await findWriter(repository))) return known;
   const writer = randomHex(repository.random, 16);

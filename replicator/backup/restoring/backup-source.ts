@@ -148,7 +148,7 @@ export class BackupSource implements ImportSource {
     return this.objectOf(backup, name, await this.findEntry(backup, name, versionId));
   }
 
-  /** It leaves out what is damaged, which is then reported when it is read by itself. */
+  /** Omits damaged versions. The damage is reported when such a version is read individually. */
   async fetch(versions: readonly SourceVersion[]): Promise<Map<SourceVersion, SourceObject>> {
     const backup = await this.open().catch(asSourceFailure);
     const entries = new Map<SourceVersion, Version>();
@@ -208,7 +208,7 @@ export class BackupSource implements ImportSource {
     const selected = selectedPrefix(this.choice);
     const scanned = selected.startsWith(prefix) ? selected : prefix;
     if (!scanned.startsWith(selected)) return;
-    // The byte 1 passes a name's versions.
+    // Appending the byte 1 skips the versions of a name.
     let from: string | undefined = `${marker}\u0001`;
     if (compareUtf8(from, scanned) < 0) from = scanned;
     while (from !== undefined) {

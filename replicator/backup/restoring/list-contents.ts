@@ -1,4 +1,4 @@
-/** What a backup holds, for the operator. It reads only the index. */
+/** What a backup holds, for the operator. Only the index is read. */
 import { type Failure, messageOf } from '#common';
 import { isInternal } from '#objects/for-replicator';
 import { bucketId } from '../repository/entries.ts';
@@ -36,7 +36,7 @@ export interface BackedUpObject {
 
 export interface ObjectsPage {
   readonly objects: readonly BackedUpObject[];
-  /** What the request for the next page changes. */
+  /** The fields to change in the request for the next page. */
   readonly next?: Record<'id' | 'name' | 'marker', string>;
 }
 

@@ -1,4 +1,4 @@
-/** A restore waits for a target that is away, however long, and keeps what it has. */
+/** A restore waits for an unreachable target for as long as it takes, and keeps its progress. */
 import { type Clock, type Failure, isFailure, type Random, retry } from '#common';
 import type { VolumeStore } from '../repository/file-store.ts';
 
@@ -6,13 +6,13 @@ export interface Patience {
   readonly clock: Clock;
   readonly random: Random;
   readonly signal: AbortSignal;
-  /** Called when an outage begins, and without a failure when it has ended. */
+  /** Called when an outage begins, and without a failure when the outage has ended. */
   onChange?(failure?: Failure): Promise<void>;
 }
 
 const pauses = { firstMs: 1_000, maxMs: 10_000, attemptsMax: Infinity };
 
-/** One file that the target keeps failing to return is damage, and no outage. */
+/** One file that the target keeps failing to return is damage, not an outage. */
 export const isOutage = (error: unknown): error is Failure => isFailure(error, 'unreachable');
 
 export function throughOutages({ onChange, ...timing }: Patience) {

@@ -1,12 +1,18 @@
-/** A bucket policy names its bucket. Under another name it is invalid, or its Deny misses. */
+/**
+ * A bucket policy names its bucket. Under another name the policy is invalid, or its Deny
+ * statements match nothing.
+ */
 import { Failure } from '#common';
 import type { Fields } from '#objects';
 
 const policyField = 's3-policy';
-/** S3 does not evaluate a longer one. */
+/** S3 does not evaluate a longer policy. */
 const policyBytesMax = 20_480;
 
-/** The policy decides for `to` as it did for `from`. Fails if it cannot be written so. */
+/**
+ * Rewrites the policy so that it decides for `to` as it did for `from`. Fails if that is not
+ * possible.
+ */
 export function withRenamedPolicy(system: Fields, from: string, to: string): Fields {
   const text = system[policyField];
   if (text === undefined || from === to) return system;

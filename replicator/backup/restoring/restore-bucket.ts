@@ -7,7 +7,7 @@ import type { CloudParts } from '../cloud-parts.ts';
 import { bucketId } from '../repository/entries.ts';
 import type { ListedBucket } from './contents.ts';
 
-/** Can be repeated. It never changes a bucket that it did not create. */
+/** Can be repeated. Never changes a bucket that it did not create. */
 export async function restoreBucket(
   { objects, imports }: CloudParts,
   bucket: ListedBucket,

@@ -29,11 +29,13 @@ export interface NamedRestore extends Named, Selection {
   readonly to?: string | undefined;
   /** The ID of the new owner. */
   readonly project?: string | undefined;
-  /** A bucket gets the policy, the ACLs and the links' keys of that time. */
+  /**
+   * A bucket gets the policy, the ACLs and the links' keys that it had at the time of the backup.
+   */
   readonly keepsAccess?: boolean | undefined;
 }
 
-/** Whatever deletes or sends objects, or acts on another bucket, which may be in use. */
+/** The rules that delete or send objects, or act on another bucket, which may be in use. */
 const ruleField = /^(s3-(lifecycle|inventory|replication|notification|logging)|sync-|versions-)/;
 
 export async function restoreNamedBucket(parts: CloudParts, request: NamedRestore) {
@@ -115,7 +117,10 @@ async function refuseEmptySelection(request: NamedRestore, bucket: ContainerName
   throw new Failure('missing', 'backup-missing', message);
 }
 
-/** A copy of a manifest would read the segments that are in use, and its deletion delete them. */
+/**
+ * A copy of a manifest would read the segments that are in use, and deleting the copy would delete
+ * them.
+ */
 async function refuseManifests(request: NamedRestore, bucket: ContainerName) {
   for await (const [key, { row }] of selectedIn(request, bucket)) {
     const { name } = parseObjectKey(key);

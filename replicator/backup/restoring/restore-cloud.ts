@@ -14,11 +14,11 @@ import { isOutage, patientStore } from './outages.ts';
 import { restoreBucket } from './restore-bucket.ts';
 import { sourceName } from './source-name.ts';
 
-/** When so many volumes fail, the cause is common to all, and the attempt ends. */
+/** When this many volumes fail, the cause is common to all, and the attempt ends. */
 const deferredMax = 16;
 const unreadableWaitUs = 3_600_000_000;
 
-/** Must end before clients connect. It copies no object. */
+/** Must end before clients connect. No object is copied in this step. */
 export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreOrder) {
   const { records } = parts;
   if ((await records.restore.find())?.id === id) return;
@@ -43,7 +43,7 @@ export async function restoreBuckets(parts: CloudParts, { access, id }: RestoreO
       source: sourceName(access.id, id, { scope: 'cloud' }),
       to: bucket,
     }).catch((error: unknown) => {
-      // Its import has ended during an earlier attempt.
+      // The bucket's import has ended during an earlier attempt.
       if (!isFailure(error) || error.code !== 'container-exists') throw error;
     });
   }
@@ -69,7 +69,10 @@ function recordObstacle({ records }: CloudParts, cause?: unknown): Promise<void>
   });
 }
 
-/** A volume whose backup is unusable is reported. One that fails otherwise is deferred. */
+/**
+ * A volume whose backup is unusable is reported. A volume that fails for another reason is
+ * deferred.
+ */
 async function copyVolumes(parts: CloudParts, order: RestoreOrder, signal: AbortSignal) {
   const { records } = parts;
   const restore = await records.restore.find();
@@ -128,7 +131,7 @@ function certain(damage: Failure): Failure {
   return damage;
 }
 
-/** Returns its failure, with the volume's name. */
+/** Returns the failure, if any, with the volume's name. */
 async function tryVolume({ volumes }: CloudParts, work: VolumeWork, volume: BackedUpVolume) {
   try {
     await volumes.restore(work, volume);

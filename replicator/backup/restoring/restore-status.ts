@@ -1,4 +1,4 @@
-/** How the restores of this cloud stand. */
+/** The state of this cloud's restores. */
 import { shellWord } from '#common/system/environment';
 import type { Restore } from '../backup-records.ts';
 import type { CloudParts } from '../cloud-parts.ts';

@@ -6,7 +6,7 @@ const prefix = '@backup';
 
 export type RestoreScope = 'cloud' | 'bucket';
 
-/** The keys that are restored. Without either field, all. */
+/** The keys that are restored. Without either field, all keys are. */
 export interface Selection {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
@@ -28,7 +28,7 @@ export function parseSourceName(source: string) {
   return kind === prefix ? { repositoryId, id, scope, ...selection } : undefined;
 }
 
-/** What the index keys of the selected versions begin with, after their bucket's. */
+/** The common prefix of the index keys of the selected versions, after the bucket's own key. */
 export const selectedPrefix = ({ key, prefix: start = '' }: Selection): string =>
   key === undefined ? start : `${key}\0`;
 

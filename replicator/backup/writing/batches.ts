@@ -18,7 +18,7 @@ export interface OldLeaf extends IndexNode {
 export interface Planned {
   readonly item: Item;
   readonly content: string;
-  /** The parent's entry in its place, and its copy of this content. */
+  /** The parent's entry for the same key, and the parent's copy of this content. */
   readonly old: Entry | undefined;
   readonly body: Body | undefined;
 }
@@ -35,7 +35,7 @@ export interface Parent {
   readonly onDamage: OnDamage;
 }
 
-/** A leaf starts at this size. It is split at twice as much, and merged below a quarter. */
+/** A leaf starts at this size. It is split at twice this size, and merged below a quarter. */
 const leafBytes = 2 ** 20;
 const entryBytesMin = 2 ** 10;
 /** Bounds the work that an interruption repeats. */

@@ -1,4 +1,4 @@
-/** Uploads the bodies of one leaf. They are stored only when `flush` has returned. */
+/** Uploads the bodies of one leaf. The bodies are stored only when `flush` has returned. */
 import { hash } from 'node:crypto';
 import { Gate, inParallel, type MemoryBudget } from '#common';
 import { backupStep } from '../backup-step.ts';
@@ -36,7 +36,7 @@ export class BodyWriter {
         this.addToPack(await read({ offset: 0, length: size })),
       );
     const { repository } = this;
-    // The name repeats after an interruption, so a large object goes on at its missing chunks.
+    // The name repeats after an interruption, so a large object resumes at its missing chunks.
     const file = `${this.generation}-${hash('sha256', identity).slice(0, 24)}`;
     await inParallel(chunksOf(size), inFlightMax, (range) =>
       this.slots.within(async () => {

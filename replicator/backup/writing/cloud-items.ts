@@ -24,7 +24,7 @@ import {
 export interface Position {
   /** The last key that is done. */
   readonly key: string;
-  /** The ID of its bucket. A later bucket of that name has other settings, and must wait. */
+  /** The ID of that key's bucket. A later bucket of that name has other settings, and must wait. */
   readonly containerId: string;
 }
 
@@ -69,7 +69,7 @@ export async function* cloudItems(
   }
 }
 
-/** It may be excluded because it cannot be opened. The next backup tries again. */
+/** The volume may be excluded because it cannot be opened. The next backup tries again. */
 async function releaseExcluded({ volumes, objects }: CloudParts, volumeId: string): Promise<void> {
   await volumes.release(volumeId).catch((err: unknown) => {
     if (!isFailure(err) || err.kind === 'bug') throw err;

@@ -15,7 +15,7 @@ type Rewrite = (node: IndexNode, changes: readonly Change[]) => Promise<string[]
 const cachedMax = 8;
 
 export class IndexEditor {
-  /** With all changes so far. */
+  /** The index with all changes so far. */
   index: IndexReader;
   private readonly writing: Writing;
   private readonly manifest: Manifest;

@@ -17,18 +17,24 @@ export interface ObjectName {
 }
 
 export interface Part extends ObjectName {
-  /** Of its current version. Absent for a symlink. */
+  /** The time of the object's current version. Absent for a symlink. */
   readonly modifiedUs?: number;
 }
 
 export interface LargeObjectState {
-  /** The segments, and last the object itself. Empty if it is gone, or needs a customer's key. */
+  /**
+   * The segments, and last the object itself. Empty if the object is gone, or needs a customer's
+   * key.
+   */
   readonly parts: readonly Part[];
-  /** Whatever begins so is a segment. */
+  /** Every object whose name has this prefix is a segment. */
   readonly prefix?: ObjectName;
 }
 
-/** Undefined if it was replaced while it was read, so that its segments may have been deleted. */
+/**
+ * Undefined if the object was replaced while it was read, so that its segments may have been
+ * deleted.
+ */
 export async function findState(
   objects: ObjectService,
   object: ObjectName,
@@ -46,8 +52,9 @@ export async function findState(
 }
 
 /**
- * Of an object that the cloud itself cannot assemble, those before the first bad one. Undefined if
- * it is a dynamic one, whose prefix may cover all objects of a large bucket.
+ * For an object that the cloud itself cannot assemble, returns the segments before the first bad
+ * segment. Undefined if such an object is a dynamic large object, whose prefix may cover all
+ * objects of a large bucket.
  */
 async function segmentsOf(service: ObjectService, account: string, manifest: StoredObject) {
   const parts: Part[] = [];

@@ -1,10 +1,12 @@
 /**
  * A Swift manifest and its segments are far apart in the order of keys, so a backup reads them at
- * different times. At its end, each large object is therefore compared with the cloud:
+ * different times. At the end of the backup, each large object is therefore compared with the
+ * cloud:
  *
  * 1. Find the present manifest and its segments.
  * 2. Store again those of them that the backup lacks or has in another state.
- * 3. If one has changed meanwhile, start again. After a few attempts, name the object as a failure.
+ * 3. If any of them has changed meanwhile, start again. After a few attempts, name the object as a
+ *    failure.
  */
 import { Failure, isFailure } from '#common';
 import { type Container, type ContainerName, isImporting, isManifest } from '#objects';
@@ -36,7 +38,9 @@ export const isLargeObject = ([key, { row, isLatest, isCarried }]: Keyed): boole
   !isCarried &&
   isManifest(decodeVersion(parseObjectKey(key).name, row).info);
 
-/** `starts` has a key of each leaf with large objects. It changes the manifest. */
+/**
+ * `starts` has a key of each leaf with large objects. The backup's manifest is changed in place.
+ */
 export async function completeLargeObjects(
   writing: Writing,
   manifest: Manifest,
@@ -123,7 +127,7 @@ async function surplusOf({ editor }: Completing, prefix: ObjectName, parts: read
   return surplus;
 }
 
-/** Replaces all versions of these names by the present ones. */
+/** Replaces all versions of these names by the versions that exist now. */
 async function storeAgain(completing: Completing, names: readonly ObjectName[]): Promise<void> {
   const planned: Planned[] = [];
   const removed: Change[] = [];

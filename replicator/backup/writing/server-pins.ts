@@ -9,7 +9,7 @@ export type PinOf = (volume: { readonly id: string; readonly name: string }) => 
 
 const pinnedMsOf = ({ startedUs }: BackupSummary): number => Math.floor(startedUs / 1000);
 
-/** Servers that share a volume are one group. A single volume needs none. */
+/** Servers that share a volume are one group. A single volume needs no group. */
 export async function serverGroups(
   { volumes }: CloudParts,
   excluded: ReadonlySet<string>,

@@ -52,7 +52,7 @@ export async function storeBatch(writing: Writing, planned: readonly Planned[]):
   });
 }
 
-/** Their few live bodies are sent again, so that these packs can be pruned. */
+/** The few live bodies of these packs are sent again, so that the packs can be pruned. */
 function sparsePacks(planned: readonly Planned[]): Set<string> {
   const shares = new Map<string, number>();
   const distinct = new Map(planned.map(({ body }) => [`${body?.file} ${body?.at}`, body]));
@@ -62,7 +62,7 @@ function sparsePacks(planned: readonly Planned[]): Set<string> {
   return new Set([...shares].filter(([, share]) => share < 1 / 4).map(([file]) => file));
 }
 
-/** What cannot be read stops nothing else, and keeps the copy that the parent has. */
+/** An item that cannot be read stops no other item, and keeps the copy that the parent has. */
 async function storeOrReport(storing: Storing, planned: Planned): Promise<Entry | undefined> {
   const { item, old } = planned;
   for (let attempt = 1; ; attempt++)

@@ -1,11 +1,11 @@
 /**
  * Writes one backup.
  *
- * 1. Continue the draft if it follows the newest backup. Otherwise start one with the control
- *    plane, so that all that its database names is in the backup, unless it is deleted meanwhile.
- *    Then pin the volumes of each server together.
+ * 1. Continue the draft if it follows the newest backup. Otherwise start a draft with the control
+ *    plane, so that everything that its database names is in the backup, unless it is deleted
+ *    meanwhile. Then pin the volumes of each server together.
  * 2. Write a few leaves at a time, each after its bodies. Add them to the draft in order, and save
- *    that from time to time.
+ *    the draft from time to time.
  * 3. Make the large objects whole.
  * 4. Write the manifest, if the newest backup is still the same.
  */
@@ -47,7 +47,7 @@ const Draft = Type.Object({
   premises: Type.String(),
   manifest: Manifest,
   position: Type.Object({ key: Type.String(), containerId: Type.String() }),
-  /** Those that are in no branch yet. */
+  /** The leaves that are in no branch yet. */
   leaves: Type.Array(IndexNode),
   /** The volumes that are pinned with others of their server. */
   pinned: Type.Optional(Type.Array(Type.String())),
@@ -60,10 +60,10 @@ const draftFile = Compile(Draft);
 const draftName = 'draft';
 const saveEveryMs = 30_000;
 const branchLeavesMax = 512;
-/** One is read while the next is sent and a third waits for its index. */
+/** One leaf is read while the next is sent and a third waits for its index. */
 const leavesInFlightMax = 3;
 
-/** Yields its counts after each leaf. */
+/** Yields the backup's counts after each leaf. */
 export async function* writeBackup(
   parts: CloudParts,
   run: BackupRun,

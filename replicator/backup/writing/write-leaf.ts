@@ -1,11 +1,13 @@
-/** Writes a leaf as the changes to one of its parent, or else whole. */
+/** Writes a leaf as the changes to a leaf of the parent backup, or else whole. */
 import type { Entry, Keyed } from '../repository/entries.ts';
 import { writeIndexFile } from '../repository/index-files.ts';
 import type { BackupSummary } from '../schemas.ts';
 import type { OldLeaf } from './batches.ts';
 import type { Writing } from './store-batch.ts';
 
-/** The limit varies between this and its double, so that no backup rewrites all leaves. */
+/**
+ * The limit varies between this number and twice as many, so that no backup rewrites all leaves.
+ */
 const filesMin = 8;
 
 /** Returns the leaf's files. */
@@ -28,7 +30,7 @@ export async function writeLeaf(
   return isWhole ? [file] : [...below, file];
 }
 
-/** A `sign` of -1 takes them out of the counts. */
+/** A `sign` of -1 takes the entries out of the counts. */
 export function countEntries(summary: BackupSummary, entries: readonly Keyed[], sign = 1): void {
   for (const [, { bucket, volume, body }] of entries) {
     summary[bucket ? 'buckets' : volume ? 'volumes' : 'objects'] += sign;

@@ -1,4 +1,6 @@
-/** Asks a device for the digests of partitions. It knows only equal ranges of all hashes. */
+/**
+ * Asks a device for the digests of partitions. A device can only digest equal ranges of all hashes.
+ */
 import { bulkBits, firstBulkHash, type Partitioning } from '#ring';
 import { digestBytes, digestsMax } from '#wire';
 import type { DeviceClient } from '../device-client.ts';

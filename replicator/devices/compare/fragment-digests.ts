@@ -14,7 +14,7 @@ import { scanDevices } from './scan-devices.ts';
 /** The blobs of one code in one partition. */
 export interface StripeGroup {
   readonly code: Code;
-  /** A lower bound. */
+  /** A lower bound on the number of blobs. */
   readonly stripes: number;
   /** How many more fragments each blob can lose, estimated from the counts. */
   readonly spare: number;
@@ -101,7 +101,7 @@ function groupOf(
       ? []
       : [{ device, entry: held.find((one) => one.device === device && one.index === index) }],
   );
-  // Even a device with few fragments may hold one that no primary has.
+  // Even a device with few fragments may hold a fragment that no primary has.
   const isAgreed = held.every(isSame);
   const lagging = locations.filter(({ entry }) => !isSame(entry));
   const copiesOf = (index: number) =>

@@ -15,7 +15,7 @@ export async function* paged<T>(next: NextPage<T>): AsyncGenerator<T, void> {
     const page: Page<T> = await coming;
     const last = page.items.at(-1);
     coming = page.more && last !== undefined ? next(last) : undefined;
-    // A consumer that stops early never awaits it.
+    // A consumer that stops early never awaits the prefetched page.
     coming?.catch(() => {});
     yield* page.items;
   }

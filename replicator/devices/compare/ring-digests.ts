@@ -1,7 +1,7 @@
 /**
- * Compares the digests of ring partitions. A device sends those of up to 4,096 in one message, and
- * its machine passes on the ones that are not empty, so the coordinator's work grows with the
- * replicas and not with devices × partitions.
+ * Compares the digests of ring partitions. A device sends the digests of up to 4,096 partitions in
+ * one message, and its machine passes on the digests that are not empty, so the coordinator's work
+ * grows with the replicas and not with devices × partitions.
  */
 import { digestBytes } from '#wire';
 import type { Layout } from '../layout.ts';

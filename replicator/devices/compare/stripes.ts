@@ -77,9 +77,11 @@ export function stripeDefects(layout: Layout, { hash, code, holders }: Stripe): 
 }
 
 /**
- * Whether a fragment's primary has one that is only on handoffs (`stranded`), or its failure domain
- * has more than m with those. A wave may move it there while their primaries are full. Its former
- * copy then keeps the blob as dispersed as it was.
+ * Whether the primary of fragment `index` is crowded by `stranded` fragments, which exist only on
+ * handoffs: it holds such a fragment itself, or its failure domain has more than m fragments when
+ * they are counted. A wave may move the fragment to that primary while the primaries of the
+ * stranded fragments are full. The fragment's former copy then keeps the blob as dispersed as it
+ * was.
  */
 export function isCrowded(
   layout: Layout,

@@ -9,7 +9,10 @@ export function copySlots(copiesInFlightMax: number): Gate {
   return new Gate({ name: 'copies', inFlightMax: copiesInFlightMax, waitingMax: 1024 });
 }
 
-/** Runs a copy that reads `bytes` in all, within the budget of memory. It holds two long reads. */
+/**
+ * Runs a copy that reads `bytes` in all, within the budget of memory. A copy holds the memory of
+ * two long reads.
+ */
 export function copyStep<T>(
   memory: MemoryBudget,
   bytes: number,

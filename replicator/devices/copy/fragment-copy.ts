@@ -21,7 +21,7 @@ import type { DeviceClient } from '../device-client.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
 const shortStepBytes = 262_144;
-/** Of all k sources together. */
+/** The limit applies to all k sources together. */
 const longStepMibMax = 16;
 
 export interface FragmentSource {
@@ -108,7 +108,7 @@ class Sources {
     return Math.min(longReadBytes, shareBytes);
   }
 
-  /** Returns the trailer that the sources share. A source with a different one is rejected. */
+  /** Returns the trailer that the sources share. A source with a different trailer is rejected. */
   async trailer(dataBytes: number) {
     const ends = await this.read(dataBytes, trailerBytes, (bytes, index) => {
       decodeTrailer(bytes, this.blobId, this.code, index);

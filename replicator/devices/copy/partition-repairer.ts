@@ -78,7 +78,8 @@ export class PartitionRepairer {
       const facts = { partition: task.partition, reason: messageOf(error) };
       this.parts.log.info(facts, 'a partition could not be compared');
       findings.failed(task.owners, error);
-      // The refill of a device that went back must not end while it has unexamined handoff rows.
+      // The refill of a device that was rolled back must not end while it has unexamined handoff
+      // rows.
       for (const device of task.strangers) findings.behind.add(device);
     }
     return findings.result;
@@ -200,7 +201,7 @@ export class PartitionRepairer {
   ): Promise<T> {
     const { layout } = this.parts;
     return layout.commit(signal, () => {
-      // Invariant: the copy that is deleted is not one of those that were checked.
+      // Invariant: the copy that is deleted is not one of the copies that were checked.
       assert(!layout.primariesOfHash(hash).includes(device), 'only a handoff gives up its copy');
       return remove();
     });

@@ -1,13 +1,13 @@
 /**
- * Keeps a device that went back from spreading rows whose tombstones were purged meanwhile.
+ * Keeps a device that was rolled back from spreading rows whose tombstones were purged meanwhile.
  *
  * 1. A version is suspect if it is no newer than the purge fence, and each of its holders is being
  *    refilled, or lacks a fence that all devices had stored.
- * 2. With n primaries and a write quorum of m, an acknowledged version is on at least one of any
- *    n − m + 1 intact primaries. If that many lack it, its holders forget it. If a holder serves,
- *    they must also be a majority.
- * 3. Otherwise it may be the last copy, and is kept. It is copied only from a device that serves,
- *    and only when no unreachable primary could decide.
+ * 2. With n primaries and a write quorum of m, an acknowledged version is on at least one of any n
+ *    − m + 1 intact primaries. If that many primaries lack the version, its holders forget it. If a
+ *    holder serves, those primaries must also be a majority.
+ * 3. Otherwise the version may be the last copy, and is kept. It is copied only from a device that
+ *    serves, and only when no unreachable primary could decide.
  */
 import { isFailure } from '#common';
 import { compareVersions, confirmedPurgeFenceScope, purgeFenceScope, type Row } from '#wire';
@@ -23,7 +23,10 @@ interface Standing {
   readonly everywhereUs: number;
 }
 
-/** For one task. The devices are asked for their fences at its first difference. */
+/**
+ * An instance serves one task. The devices are asked for their fences at the task's first
+ * difference.
+ */
 export class PurgedRows {
   private readonly layout: Layout;
   private readonly sides: RowReplicas;

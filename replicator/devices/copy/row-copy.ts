@@ -26,7 +26,9 @@ export interface RowCopyOptions {
   /** The row, if it was just read from one of the holders. */
   readonly held?: Row | undefined;
   readonly renew?: RenewRow | undefined;
-  /** Whether the partition is moving to this device. The move waits until it has the row. */
+  /**
+   * Whether the partition is moving to this device. The move waits until the device has the row.
+   */
   readonly isNewcomer?: (peer: DeviceClient) => boolean;
 }
 
@@ -124,8 +126,8 @@ async function readFirst(
       return { row };
     } catch (error) {
       if (isFailure(error, 'corrupt')) corrupt = error;
-      // A version that only a refilling device has was never acknowledged. It is found after the
-      // refill.
+      // A version that only a refilling device has was never acknowledged. The version is found
+      // after the refill.
       else if (!isFailure(error) || error.code !== 'device-refilling') failed = error;
     }
   }

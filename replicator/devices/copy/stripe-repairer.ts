@@ -1,10 +1,11 @@
 /**
  * Repairs the erasure-coded blobs of one partition, `batchMax` at a time:
  * 1. List the devices of the task, and note the fragments that are missing from their primary.
- * 2. Copy each from a handoff, or reconstruct it from k others. Blobs with the fewest go first.
- * 3. Try those with too few fragments again after `settleMs`: they may be writes in flight.
- * 4. Delete a handoff's fragment once its primary has it. One that the running wave moves stays,
- *    since the handoff may be the primary of the previous ring.
+ * 2. Copy each from a handoff, or reconstruct it from k others. Blobs with the fewest fragments go
+ *    first.
+ * 3. Try the blobs with too few fragments again after `settleMs`: they may be writes in flight.
+ * 4. Delete a handoff's fragment once its primary has it. A fragment that the running wave moves
+ *    stays, since the handoff may be the primary of the previous ring.
  *
  * A blob with too few fragments is only a reason for verification: most are leftovers of deletions.
  */
@@ -153,7 +154,7 @@ export class StripeRepairer {
           { device: owner.device, reason: outcome.reason },
           run,
         );
-        // Its other fragments still move to their primaries, or a drain would never finish.
+        // The blob's other fragments still move to their primaries, or a drain would never finish.
         if (isIrreparable) continue;
         findings.behind.add(owner.device);
       } else if (outcome !== undefined) findings.failed([owner.device], outcome.error);

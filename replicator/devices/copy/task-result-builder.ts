@@ -22,7 +22,10 @@ export class TaskResultBuilder {
     this.irreparableMax = irreparableMax;
   }
 
-  /** Whether copies to the device are skipped as full or unreachable. It is already `behind`. */
+  /**
+   * Whether copies to the device are skipped as full or unreachable. Such a device is already
+   * `behind`.
+   */
   isGivenUp(device: number): boolean {
     return this.full.has(device) || (this.unreachable.get(device) ?? 0) >= unreachableMax;
   }

@@ -1,10 +1,11 @@
 /**
- * Tracks moving partitions. One is settled when a comparison after the ring change, with a quorum
- * of its old primaries, finds everything on the new ones. That quorum holds all earlier
+ * Tracks moving partitions. A partition is settled when a comparison after the ring change, with a
+ * quorum of its old primaries, finds everything on the new primaries. That quorum holds all earlier
  * acknowledged writes, and later writes go to both sets (`JointRing`).
  *
  * A full primary that stays need not be complete. A write is on a majority of the old primaries,
- * and the one that arrives takes the place of the one that leaves, so it stays on a majority.
+ * and the arriving primary takes the place of the leaving primary, so the write stays on a
+ * majority.
  */
 import { Failure } from '#common';
 import { raiseFences, readFences } from '../copy/fence-copy.ts';
@@ -46,16 +47,19 @@ export class Moves {
       readonly reachable: ReadonlySet<number>;
       readonly refilling: ReadonlySet<number>;
       readonly behind: ReadonlySet<number>;
-      /** Those of `behind` that refused a copy. They were still read. */
+      /** The devices of `behind` that refused a copy. They were still read. */
       readonly full: ReadonlySet<number>;
-      /** Their machine may still use the previous ring, and treat a new primary as a handoff. */
+      /**
+       * Devices whose machine may still use the previous ring, and treat a new primary as a
+       * handoff.
+       */
       readonly unconfirmed: ReadonlySet<number>;
     },
   ): void {
     this.forgetOthers();
     const move = this.layout.moves.get(partition);
     if (move === undefined || comparison.generation !== this.generation) return;
-    // With fewer replicas nothing arrives, so those that stay must have everything.
+    // With fewer replicas no primary is added, so the primaries that stay must have everything.
     const mayLack = (device: number) =>
       comparison.full.has(device) &&
       move.before.includes(device) &&
@@ -79,7 +83,7 @@ export class Moves {
     const arriving = new Set<number>();
     const moves = [...layout.moves.values()].filter((move) => {
       const { before, after } = move;
-      // With fewer replicas, those that missed a fence could form a quorum.
+      // With fewer replicas, the devices that missed a fence could form a quorum.
       const isShrinking = after.length < before.length;
       const added = this.receiversOf(move).filter((one) => isShrinking || !before.includes(one));
       for (const device of added) arriving.add(device);

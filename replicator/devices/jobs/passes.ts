@@ -1,6 +1,6 @@
 /**
  * Runs repair or rebuild passes over the ring. A step scans ranges of partitions, and has the
- * machines repair those that differ.
+ * machines repair the partitions that differ.
  *
  * A routine pass takes one range per step, pauses in proportion, and resumes at its cursor after a
  * restart. A filling pass scans the whole ring first, so that the partitions with the fewest copies
@@ -41,7 +41,7 @@ export interface PassesParts {
 }
 
 export interface PassStrategy {
-  /** The name of its cursor. */
+  /** The name of the job's cursor. */
   readonly name: string;
   /** Whether this kind of pass needs a filling pass for a reason of its own. */
   isBehind(rebuilding: Pass['rebuilding']): boolean;
@@ -68,7 +68,9 @@ export interface Pass {
   readonly returns: ReconnectCounts;
   /** A device lacks more than the writes in flight, so the usual waits and pauses are skipped. */
   readonly isFilling: boolean;
-  /** A ring change waits for its end, so the tasks of full devices do not pause either. */
+  /**
+   * A ring change waits for the end of this pass, so the tasks of full devices do not pause either.
+   */
   readonly isAwaited: boolean;
   /** Devices that have responded to every scan so far. The others are skipped. */
   readonly reachable: Set<number>;
@@ -84,7 +86,10 @@ export interface Pass {
   readonly chunkCount: number;
   /** The state of the devices at the start of the pass. */
   readonly states: string;
-  /** The devices' change marks at its start, as long as it has found no difference. */
+  /**
+   * The devices' change marks at the start of the pass, as long as the pass has found no
+   * difference.
+   */
   marks: string | undefined;
   /** The first partition that is not finished. */
   next: number;
@@ -265,7 +270,7 @@ export class Passes {
     });
   }
 
-  /** If so, this counts as a pass. */
+  /** If no device has changed, this check counts as a pass. */
   private async isUnchanged(signal: AbortSignal): Promise<boolean> {
     const { clock, layout, settings } = this.parts;
     const { agreedMarks } = this;

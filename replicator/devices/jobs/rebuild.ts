@@ -11,7 +11,10 @@ import type { Job } from '../machines/scheduler.ts';
 import { type Pass, Passes, type PassesParts, type PassStrategy } from './passes.ts';
 
 export interface RebuildProgress {
-  /** Since the start of the last pass that reached every device; undefined before the first. */
+  /**
+   * The time since the start of the last pass that reached every device; undefined before the
+   * first.
+   */
   readonly lagMs: number | undefined;
   /** Erasure-coded blobs seen by the last pass. */
   readonly stripes: number;
@@ -26,7 +29,10 @@ export interface RebuildProgress {
   readonly passes: number;
   /** All acknowledged fragments that the running wave moves are on their new primaries. */
   readonly settled: boolean;
-  /** The devices that kept the last pass from settling them: unreachable, or refusing copies. */
+  /**
+   * The devices that kept the last pass from settling the moved fragments: unreachable, or refusing
+   * copies.
+   */
   readonly waitsFor: readonly number[];
 }
 
@@ -169,7 +175,7 @@ export class Rebuild implements PassStrategy {
     const { layout } = this.parts;
     // A device that was refilled again, or has reconnected, may have lost what this pass saw.
     if (this.passes.isOutdated) return;
-    // A wave rebuilds fragments on their next primaries, but verdicts rely on the former ones.
+    // A wave rebuilds fragments on their next primaries, but verdicts rely on the former primaries.
     if (layout.fragmentsMove && this.now.codes.size > 0) return;
     const cutOff = this.findCutOff(pass);
     const rebuilt = [...this.marked].filter(

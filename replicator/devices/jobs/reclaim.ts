@@ -31,7 +31,7 @@ export interface ReclaimProgress {
   readonly lagMs: number | undefined;
   /** All unreferenced blobs, including the condemned and the due ones. */
   readonly suspects: number;
-  /** What all their copies take. */
+  /** The bytes that all copies of the suspects take. */
   readonly suspectBytes: number;
   /** Orphans that are kept for `orphanKeepMs`, in case a row needs them after all. */
   readonly condemned: number;
@@ -42,7 +42,7 @@ export interface ReclaimProgress {
   readonly blocked: string | undefined;
 }
 
-/** An interrupted pass is resumed after this, or after `reclaimEveryMs` if that is shorter. */
+/** An interrupted pass is resumed after this long, or after `reclaimEveryMs` if that is shorter. */
 const resumeMsMax = 60_000;
 const workMsMin = 10;
 const restMsMax = 60_000;
@@ -144,13 +144,13 @@ export class Reclaim {
     }
   }
 
-  /** Whether a pass would find what the last one found, and could do no more about it. */
+  /** Whether a pass would find what the last pass found, and could do no more about it. */
   private async isNeedless(): Promise<boolean> {
     const { clock, layout, settings } = this.parts;
     const { lastRest, scratch } = this;
     const { state } = scratch;
     if (lastRest === undefined || state.tombstones.length > 0 || state.missingOwners) return false;
-    // The tombstones of one day ripen within a day, and share a pass.
+    // The tombstones of one day become old enough to purge within a day, and share a pass.
     if (clock.earliestUs() >= lastRest.ripeUs + (settings.tombstoneAgeMs * 1000) / 7) return false;
     const statuses = await checkDevices(layout);
     const pass = { startedMs: scratch.runningMs(), isShortOfSpace: statuses.some(isShortOfSpace) };
@@ -200,7 +200,7 @@ export class Reclaim {
     const { clock, settings } = this.parts;
     this.lastRest = rest;
     const tookMs = this.scratch.runningMs() - startedMs;
-    // Waiting for a device or a ring change is no work, and earns no pause.
+    // Waiting for a device or a ring change does not count as work, and adds no pause.
     const restMs = Math.min(2 * (tookMs - this.waitedMs), settings.reclaimPassTargetMs - tookMs);
     this.waitedMs = 0;
     this.nextPassMs = clock.monotonicMs() + Math.max(settings.reclaimEveryMs, restMs);

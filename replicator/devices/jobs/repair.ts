@@ -31,7 +31,10 @@ export interface RepairProgress {
   readonly refilling: readonly number[];
   readonly catchingUp: readonly number[];
   readonly away: readonly number[];
-  /** Since the start of the last pass that compared all replicas; undefined before the first. */
+  /**
+   * The time since the start of the last pass that compared all replicas; undefined before the
+   * first.
+   */
   readonly lagMs: number | undefined;
   readonly passes: number;
 }
@@ -40,7 +43,10 @@ interface Refill {
   /** The number of the device's partitions that are finished. */
   done: number;
   total: number;
-  /** The other primaries that took part in its partitions; all devices where it is the only one. */
+  /**
+   * The other primaries that took part in the device's partitions; all devices where it is the only
+   * primary.
+   */
   readonly partners: Set<number>;
   /** The device's `returns` at the pass's start: a restarted machine may have a new empty disk. */
   readonly returns: number;
@@ -118,7 +124,10 @@ export class Repair implements PassStrategy {
     }
   }
 
-  /** In a large ring, a wave starts with its partitions and the last wave's former primaries. */
+  /**
+   * In a large ring, a wave starts with the partitions that it moves, and the last wave's former
+   * primaries.
+   */
   async first(pass: Pass, signal: AbortSignal): Promise<Job[]> {
     const { layout, clock } = this.parts;
     const isSmall = pass.chunkCount >= layout.partitionCount;
@@ -168,7 +177,8 @@ export class Repair implements PassStrategy {
     if (isWhole) this.wholeSinceMs = pass.startedMs;
     if (isWhole && this.rulesOutHandoffs(pass)) this.handoffsEmptied.resolve();
     for (const peer of layout.peersOf([...pass.refilling])) {
-      // A scan that it missed may have hidden stale rows of partitions that it no longer owns.
+      // A scan that the device missed may have hidden stale rows of partitions that it no longer
+      // owns.
       if (!pass.whole || pass.behind.has(peer.device) || pass.away.has(peer.device)) continue;
       const { partners = new Set(), returns } = this.refills.get(peer.device) ?? {};
       const others = layout.peers.filter(({ device }) => !pass.refilling.has(device));

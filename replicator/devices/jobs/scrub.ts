@@ -20,7 +20,7 @@ export interface ScrubParts {
 }
 
 const passRestMsMax = 7 * 86_400_000;
-/** The stored times are wall-clock times, so a long wait is checked again after this. */
+/** The stored times are wall-clock times, so a long wait is checked again after this long. */
 const waitMsMax = 3_600_000;
 /** A restart repeats at most this many bytes. */
 const savedEveryBytes = 256 * 1024 * 1024;
@@ -33,7 +33,7 @@ export class ScrubDevice {
   lastError: unknown;
   private failure: unknown;
   private workedMs = 0;
-  /** Of the latest pass, and of the last that was completed. 0 if there was none. */
+  /** The times of the latest pass, and of the last completed pass. 0 if there was none. */
   private startedUs = 0;
   completedUs = 0;
   private restsUntilMs = 0;
@@ -72,7 +72,7 @@ export class ScrubDevice {
     return this.waitMs > 0 ? 'idle' : await this.advance();
   }
 
-  /** One step, even if none is due. */
+  /** Takes one step, even if none is due. */
   async advance(): Promise<StepOutcome> {
     const { clock, peer, tally, settings, onBad } = this.parts;
     const startedMs = clock.monotonicMs();

@@ -22,7 +22,7 @@ export interface ExecutorParts {
   readonly scrubbedUs: () => Record<string, number>;
 }
 
-/** Well above what one coordinator sends, because the tasks of a dead one keep running. */
+/** Well above what one coordinator sends, because the tasks of a dead coordinator keep running. */
 const tasksMax = 256;
 const mapWaitMsMax = 3000;
 const mapWaitStepMs = 50;

@@ -35,11 +35,11 @@ const Report = Type.Object({
   /** Changes when the process restarts, which resets its counters. */
   startedUs: Type.Number(),
   counters: Type.Record(Type.String(), Type.Number()),
-  /** Corrupt records on its devices that have no intact replica. */
+  /** Corrupt records on the machine's devices that have no intact replica. */
   irreparable: Type.Array(Irreparable),
   /** By device: the end of its last complete scrub. */
   scrubbedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
-  /** The share of time that its clients can spare. */
+  /** The share of time that the machine's clients can spare. */
   share: Type.Number({ minimum: 0, maximum: 1 }),
 });
 export type Report = Static<typeof Report>;
@@ -140,7 +140,10 @@ export interface RepairMachine {
   readonly name: string;
   readonly devices: readonly number[];
   readonly service: RepairService;
-  /** Devices that it cannot connect to. With any, the coordinator scrubs and heals for it. */
+  /**
+   * Devices that the machine cannot connect to. If there are any, the coordinator scrubs and heals
+   * for the machine.
+   */
   readonly cannotReach?: readonly number[];
 }
 

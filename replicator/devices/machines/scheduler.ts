@@ -29,7 +29,7 @@ interface Entry {
   readonly failedOn: Set<Machine>;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
-  /** The first kind of machine that may run it. */
+  /** The first kind of machine that may run the job. */
   runsOn: 'holder' | 'target' | 'coordinator';
 }
 

@@ -25,10 +25,10 @@ interface Sample {
 const periodMs = 1000;
 /** Less than the 30 % that clients may lose, since copies in flight run on into the pause. */
 const lossTarget = 0.1;
-/** While there are clients, the pause is long enough to measure them. */
+/** While there are clients, the pause is long enough to measure their rate. */
 const measuredShareMax = 0.85;
 const pauseMeasuredMsMin = 500;
-/** Above this rate, clients get the longest pause until it has been measured. */
+/** Above this rate, clients get the longest pause until the cost of repair has been measured. */
 const busyCallsPerMs = 0.02;
 /** The weight that earlier samples keep with each new one. */
 const memory = 0.85;

@@ -26,7 +26,7 @@ export interface BegunPass {
   readonly pass: PassState;
   /** Why a device did not store the reference fence. The pass then only finds new suspects. */
   readonly unfenced?: Failure;
-  /** The devices' change marks before it read anything. Absent for a pass that resumes. */
+  /** The devices' change marks before the pass read anything. Absent for a pass that resumes. */
   readonly marks?: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export async function beginOrResume(parts: BeginParts): Promise<BegunPass> {
     delete state.pass;
     state.isStale = true;
   }
-  // Release 0.4 may have judged its blobs without a fence, so its pass does not resume.
+  // A pass of release 0.4 may have judged blobs without a fence, so it is not resumed.
   if (state.pass?.scopeRuns !== undefined) return { pass: state.pass };
   state.epoch = Math.max(clock.nowUs(), state.epoch + 1, (await readEpoch(layout)) + 1);
   await writeEpoch(layout, state.epoch, log);

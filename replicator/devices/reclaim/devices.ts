@@ -40,8 +40,8 @@ export function isShortOfSpace({ state, freeBytes, totalBytes }: DeviceStatus): 
 
 /**
  * Makes every device reject the writers that have held references since before `timeUs`, and
- * returns the fence. If a wrong clock has left it in the future, writers count from there, so it
- * must still rise.
+ * returns the fence. If a wrong clock has left the fence in the future, writers count from there,
+ * so the fence must still rise.
  */
 export async function raiseReferenceFence(layout: Layout, timeUs: number): Promise<number> {
   const beforeUs = await readEpoch(layout, referenceFenceScope);

@@ -7,11 +7,11 @@
  * 4. `judge`: one merge finds the unreferenced blobs, and compares them with the earlier suspects.
  * 5. `sweep`: the blobs that are due and the rows without an owner are deleted.
  *
- * A pass that can condemn or delete a blob first raises the reference fence. Others skip step 3.
- * `DESIGN.md` proves that no reference is missed.
+ * A pass that can condemn or delete a blob first raises the reference fence. Other passes skip step
+ * 3. `DESIGN.md` proves that no reference is missed.
  *
  * Invariant: what was read counts only once a checkpoint has found all devices healthy and the ring
- * unchanged. Rows keep their order in every ring, so the rest may be read under another one.
+ * unchanged. Rows keep their order in every ring, so the rest may be read under another ring.
  */
 
 import { assert, type Clock, Failure, isFailure, type Logger } from '#common';
@@ -201,7 +201,7 @@ class Pass {
     yield* this.checkpoint();
   }
 
-  /** Condemned blobs stay where they are, so one that is needed after all is still readable. */
+  /** Condemned blobs stay where they are, so a blob that is needed after all is still readable. */
   private noteRestored(blobs: readonly BlobKey[]): void {
     const { tally, log } = this.parts;
     tally.restoredBlobs += blobs.length;
@@ -230,7 +230,7 @@ class Pass {
       }
   }
 
-  /** A device may admit fewer calls than this, so the refused ones are repeated one at a time. */
+  /** A device may admit fewer calls than this, so the refused calls are repeated one at a time. */
   private async freeAll(blobs: readonly DueBlob[]): Promise<void> {
     const refused: DueBlob[] = [];
     const tryFree = (blob: DueBlob) =>

@@ -14,13 +14,13 @@ import { type HeldPartition, listPartitionKeys } from './partition-keys.ts';
 import type { RowPosition } from './state.ts';
 
 export interface RootsPage {
-  /** Reading continues after this. */
+  /** Reading continues after this position. */
   readonly position: RowPosition;
   /** Every version on any device, since an older one may still win. */
   readonly live: readonly Row[];
   /** The sorted tombstones that are on all primaries and on no other device. */
   readonly tombstones: readonly Row[];
-  /** Set if they were read from one replica that has changed since the digests agreed. */
+  /** Set if the tombstones were read from one replica that has changed since the digests agreed. */
   readonly unchecked?: HeldPartition;
 }
 
@@ -68,8 +68,8 @@ export function markReferences(marker: Marker, row: ReferringRow): Promise<void>
     const message = 'Garbage collection found an unknown table. Finish the upgrade';
     throw new Failure('bug', 'table-unregistered', message, { facts: { table: row.table } });
   }
-  // Anything else that looks like a blob ID counts too. Each is copied, since a part of the text
-  // would keep all of it in memory.
+  // Anything else that looks like a blob ID counts too. Each ID is copied, since a substring would
+  // keep the whole text in memory.
   for (const run of row.meta.toString('latin1').match(hexRuns) ?? [])
     for (const digits of [32, 38])
       for (let at = 0; at + digits <= run.length; at += digits)

@@ -59,7 +59,7 @@ export type PassState = Static<typeof PassState>;
 
 const SuspectSummary = Type.Object({
   condemned: Type.Number(),
-  /** Of all copies on primaries, condemned or not. */
+  /** The size of all copies on primaries, condemned or not. */
   bytes: Type.Optional(Type.Number()),
   /** Since when the oldest of each kind has been suspected, and condemned. */
   suspectedMs: Type.Optional(Type.Number()),
@@ -103,7 +103,7 @@ export function filesOf(state: CollectorState): ScratchFile[] {
   return [...single.flatMap((file) => file ?? []), ...listed.map(({ file }) => file)];
 }
 
-/** Drops a damaged or lost file, and the pass if it depends on it. */
+/** Drops a damaged or lost file, and the pass if it depends on that file. */
 export function dropFile(state: CollectorState, name: string): void {
   const { pass } = state;
   const ofPass = pass === undefined ? [] : filesOf({ ...emptyState(), pass });

@@ -48,7 +48,7 @@ interface Listed extends BlobKey {
 
 export const blobIdPattern = /^[0-9a-f]{32}(?:[0-9a-f]{6})?$/;
 
-/** Whether a pass that starts then may condemn a suspect, or delete a condemned blob. */
+/** Whether a pass that starts at this time may condemn a suspect, or delete a condemned blob. */
 function hasWaited(
   { isCondemned, sinceMs }: Suspicion,
   pass: PassStart,

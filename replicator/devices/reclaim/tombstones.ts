@@ -51,7 +51,7 @@ interface Group {
 const groupsAtOnce = 8;
 
 export class Tombstones {
-  /** When the oldest one that was too young reaches its age. */
+  /** When the oldest tombstone that was too young becomes old enough to purge. */
   ripeUs = Number.POSITIVE_INFINITY;
   private readonly parts: TombstoneParts;
   private lines: string[] = [];
@@ -124,7 +124,7 @@ export class Tombstones {
     const fence = { scope: purgeFenceScope, epoch: Math.max(...times) };
     const { peers } = this.parts.layout;
     await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(fence))));
-    // From here on, a device with a lower fence has gone back (`../copy/purged-rows.ts`).
+    // From here on, a device with a lower fence has been rolled back (`../copy/purged-rows.ts`).
     const confirmed = { ...fence, scope: confirmedPurgeFenceScope };
     await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(confirmed))));
     return fence.epoch;

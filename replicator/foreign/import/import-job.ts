@@ -6,11 +6,12 @@
  * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no
  *    difference.
  * 4. `verifying` lists folder by folder, and also compares each object's fields. A difference leads
- *    back to step 3; without one the import is completed. A fixed source, such as a backup, needs
- *    only step 3.
+ *    back to step 3; without a difference the import is completed. A fixed source, such as a
+ *    backup, needs only step 3.
  * 5. An import with peers goes on `verifying` until all have had a common last pass. Peers are the
  *    imports of a migration, which completes them itself, or of a Swift container and its segments.
- *    It rests between passes while a peer is not verified, which would otherwise lack the slots.
+ *    The import pauses between passes while a peer is not verified, since that peer would otherwise
+ *    lack the slots.
  *
  * The progress row is also the lease that selects one process for the job.
  */
@@ -57,7 +58,7 @@ const retryMs = 5_000;
 interface JobParts extends ImportParts {
   readonly containers: ContainerService;
   readonly slots: Gate;
-  /** The passes over fixed sources take turns, because each reads ahead. */
+  /** Limits the concurrent passes over fixed sources, because each pass reads ahead. */
   readonly turns: Gate;
   /** The other active imports that end with this one. `recent` is up to a few seconds old. */
   peersOf(own: ImportStatus, age: 'current' | 'recent'): Promise<readonly ImportStatus[]>;
@@ -208,7 +209,10 @@ export class ImportJob {
     }));
   }
 
-  /** Until the common last pass is due, the verified imports together work as much as one. */
+  /**
+   * Until the common last pass is due, the verified imports together do only as much work as a
+   * single import.
+   */
   private async rest(passMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.parts.context;
     const startedMs = clock.monotonicMs();

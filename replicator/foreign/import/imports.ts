@@ -174,12 +174,12 @@ export class Imports {
     if (!isMigrated && this.parts.host.open(request).companions.length === 0) return [];
     const isPeer = (one: ImportStatus) =>
       isMigrated ? one.source === source && one.id !== id : areCompanions(one, own);
-    // A reading of its own for each import would take quadratic time.
+    // Reading the list separately for each import would take quadratic time.
     if (age === 'current') await this.parts.context.clock.sleep(sharedListMs, this.closing.signal);
     return (await this.recentList()).filter((one) => one.state === 'active' && isPeer(one));
   }
 
-  /** Every resting job asks, so they share one reading. */
+  /** Every paused job asks for the list, so they share one read. */
   private recentList(): Promise<ImportStatus[]> {
     const atMs = this.parts.context.clock.monotonicMs();
     if (this.sharedList === undefined || atMs - this.sharedList.atMs >= sharedListMs)

@@ -19,7 +19,7 @@ import { withBodies } from './with-bodies.ts';
 
 export interface Pass {
   readonly active: ActiveImport;
-  /** Its cursor and tally advance together, after each batch. */
+  /** The import's cursor and tally advance together, after each batch. */
   readonly progress: ImportProgress;
   readonly throttle: Throttle;
   readonly slots: Gate;
@@ -30,7 +30,7 @@ export const pauseMsMax = 300_000;
 const pageMax = 1_000;
 const batchMax = 100;
 const inFlightMax = 8;
-/** These only wait for our own disks, whose syncs they share. */
+/** Keys whose bodies were fetched only wait for our own disks, whose syncs they share. */
 const fetchedInFlightMax = 16;
 const failuresMax = 10;
 const textMax = 1_024;
@@ -56,7 +56,7 @@ export async function runPass(pass: Pass): Promise<void> {
 /** Such a key holds memory, and must not wait for others. */
 const isFetched = ({ history }: SourceKey): boolean => history.some(({ fetched }) => fetched);
 
-/** Without keys, it covers the local names after the source's last. */
+/** Without keys, the batch covers the local names after the source's last key. */
 async function runBatch(pass: Pass, keys: readonly SourceKey[]): Promise<void> {
   const { progress, signal, slots } = pass;
   const tally = structuredClone(progress.pass);

@@ -10,7 +10,7 @@ const groupBytesMax = 4 * 2 ** 20;
 const groupKeysMax = 1_000;
 const groupsInFlightMax = 4;
 
-/** The pages unchanged, unless the source can fetch versions together. */
+/** Returns the pages unchanged, unless the source can fetch versions together. */
 export function withBodies({ source, context }: ActiveImport, pages: Pages): Pages {
   if (source.fetch === undefined) return pages;
   const limits = { inFlightMax: groupsInFlightMax, memory: context.memoryBudget };
@@ -39,7 +39,7 @@ async function* inGroups(pages: Pages): AsyncGenerator<SourceKey[], void> {
   if (keys.length > 0) yield keys;
 }
 
-/** None of a key whose versions would not fit into a group. */
+/** Returns no version of a key whose versions would not fit into a group. */
 function smallVersionsOf({ history }: SourceKey): readonly SourceVersion[] {
   const small = history.filter((one) => !one.isDeleteMarker && one.size <= smallBytesMax);
   return bytesOf(small) <= groupBytesMax ? small : [];

@@ -39,7 +39,7 @@ export function allowsLess(policy: Policy, former: Policy): boolean {
   return lacks(policy, former, 'Allow') || lacks(former, policy, 'Deny');
 }
 
-/** One for each action and resource, so that a statement may gain others. */
+/** Returns one term for each action and resource, so that a statement may gain others. */
 function termsOf(policy: Policy, effect: string): string[] {
   return [policy.Statement ?? []].flat().flatMap((statement) => {
     const { Sid: _, Effect, Action, Resource, ...rest } = jsonObject(statement);

@@ -1,6 +1,7 @@
 /**
- * Names that both MinIO and Pileus have. Whoever has a right to one of the two would gain it to the
- * other, so a migration does not start with any, and leaves those that appear later.
+ * Names that both MinIO and Pileus have. Whoever has a right to one of the two would gain the same
+ * right to the other, so a migration does not start while a name collides, and skips the collisions
+ * that appear later.
  */
 import {
   type ContainerName,

@@ -22,7 +22,7 @@ export const dueUsOf = (imports: readonly ImportStatus[]): number =>
 
 /**
  * When the common last pass began. Undefined unless every active import has ended a verifying pass
- * without a difference, which began no earlier than `finish` and the pass of the last one to be
+ * without a difference, which began no earlier than `finish` and the pass of the last import to be
  * verified.
  */
 export function lastPassUsOf(imports: readonly ImportStatus[], nowUs: number): number | undefined {
@@ -50,7 +50,7 @@ export function compareCounts(
     if (count === undefined) return [{ bucket, unit: 'keys', listed: keys }];
     if (omitsUnversioned && !hasVersions && count.versions > 0)
       return [{ bucket, unit: 'versions', listed: 0, counted: count.versions }];
-    // A lower count is an old one, and proves nothing.
+    // A lower count is outdated, and proves nothing.
     if (count.keys !== keys) return [{ bucket, unit: 'keys', listed: keys, counted: count.keys }];
     // MinIO's count of versions can omit `null` versions and delete markers.
     if (count.versions <= objects) return [];

@@ -1,14 +1,17 @@
-/** Takes each bucket, policy, user, group and key once, however often a migration is resumed. */
+/** Migrates each bucket, policy, user, group and key once, however often a migration is resumed. */
 import type { Item, Migration, MigrationRecords } from './migration-records.ts';
 
 export interface Taking extends Pick<Item, 'kind' | 'name'> {
-  /** What the source has. */
+  /** The item as the source has it. */
   readonly content: unknown;
   /** The form of `content` whose digest release 0.5 stored. */
   readonly formerContent?: unknown;
   /** Why Pileus's own item of that name must stay as it is, if there is one. */
   findConflict(): Promise<string | undefined>;
-  /** Can be repeated. A text is the reason why all was left, and a list names the parts left. */
+  /**
+   * Can be repeated. A returned text is the reason why the whole item was skipped, and a list names
+   * the parts that were skipped.
+   */
   apply(): Promise<string | readonly string[]>;
 }
 
@@ -33,13 +36,16 @@ export class ItemLedger {
     return this.items.get(keyOf({ kind, name }))?.state === 'taken';
   }
 
-  /** Whether the source has changed or deleted it since it was taken. Offer its kind first. */
+  /**
+   * Whether the source has changed or deleted the item since it was migrated. First pass all items
+   * of its kind to `take`.
+   */
   isOutdated(kind: Item['kind'], name: string): boolean {
     const key = keyOf({ kind, name });
     return this.unseen.has(key) || this.items.get(key)?.notes.includes(changedNote) === true;
   }
 
-  /** Whether it had one of these contents when it was taken. */
+  /** Whether the item had one of these contents when it was migrated. */
   wasOneOf(kind: Item['kind'], name: string, contents: readonly unknown[]): boolean {
     const digest = this.items.get(keyOf({ kind, name }))?.digest;
     return contents.some((content) => this.records.digestOf(content) === digest);
@@ -67,9 +73,9 @@ export class ItemLedger {
   }
 
   /**
-   * Offers the outdated items of a kind, after `take` has seen all of it. `turnOff` says whether it
-   * turned something off; `all` offers the unchanged ones too. Access is ended only once, so the
-   * operator can grant it again.
+   * Passes the outdated items of a kind to `turnOff`, after `take` has seen all items of that kind.
+   * `turnOff` returns whether it turned something off; `all` includes the unchanged items too.
+   * Access is ended only once, so the operator can grant it again.
    */
   async revoke(
     kind: Item['kind'],
@@ -84,7 +90,7 @@ export class ItemLedger {
     }
   }
 
-  /** Call it after every item of the source was offered. */
+  /** Call this after every item of the source has been passed to `take`. */
   async noteDeletions(): Promise<void> {
     for (const [key, item] of this.items)
       if (this.unseen.has(key)) await this.note(item, deletedNote);

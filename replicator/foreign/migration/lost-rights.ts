@@ -1,6 +1,7 @@
 /**
- * Whether a key that Pileus has taken could do less in MinIO by now, or has another secret there.
- * The ledger has only digests, so a change counts as a loss unless it is shown to be a mere gain.
+ * Whether a key that Pileus has migrated could do less in MinIO by now, or has another secret
+ * there. The ledger has only digests, so a change counts as a loss unless it is shown to be a mere
+ * gain.
  */
 import { allowsLess } from './canonical-form.ts';
 import type { ItemLedger } from './item-ledger.ts';
@@ -19,7 +20,7 @@ export interface IamParts {
   readonly hasTrustedProxies: boolean;
 }
 
-/** Of a longer list, only the gain of its last entries is recognized. */
+/** In a longer list, only the addition of the last entries is recognized. */
 const gainsMax = 5;
 
 export const groupsOf = ({ groups }: IamParts['iam'], user: string) =>

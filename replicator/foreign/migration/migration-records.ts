@@ -8,7 +8,7 @@ import type { ObjectService } from '#objects';
 const Comparison = Type.Object({
   /** When the common last pass began. */
   lastPassUs: Type.Number(),
-  /** The number of buckets that differ, of which `differences` has the first. */
+  /** The number of buckets that differ, of which `differences` has the first few. */
   differing: Type.Number(),
   differences: Type.Array(
     Type.Object({
@@ -30,13 +30,13 @@ const Migration = Type.Object({
   account: Type.String(),
   state: Type.Enum(['configuring', 'importing', 'completed', 'cancelled']),
   follows: Type.Boolean(),
-  /** For each bucket; 0 for no limit. */
+  /** The limit for each bucket; 0 for no limit. */
   bytesPerSecond: Type.Number(),
   startedUs: Type.Number(),
-  /** Why it is stalled; empty if it is not. */
+  /** Why the migration is stalled; empty if it is not. */
   error: Type.String(),
   comparison: Type.Optional(Comparison),
-  /** The operator lets it complete although the counts differ. */
+  /** The operator lets the migration complete although the counts differ. */
   acceptsCounts: Type.Optional(Type.Boolean()),
   /** The decision to complete, which precedes the end of the first import. */
   isDecided: Type.Optional(Type.Boolean()),
@@ -48,11 +48,13 @@ export const itemKinds = ['bucket', 'policy', 'user', 'group', 'service account'
 const Item = Type.Object({
   kind: Type.Enum(itemKinds),
   name: Type.String(),
-  /** `started`: Pileus had nothing of that name, so whatever has it now is the migration's. */
+  /**
+   * `started`: Pileus had nothing of that name, so whatever has the name now is the migration's.
+   */
   state: Type.Enum(['started', 'taken', 'left']),
-  /** Of what the source had, to notice later changes. */
+  /** A digest of what the source had, to notice later changes. */
   digest: Type.String(),
-  /** Why it was left, or which parts of it were. */
+  /** Why the item was skipped, or which parts of it were. */
   notes: Type.Array(Type.String()),
 });
 export type Item = Static<typeof Item>;
@@ -96,7 +98,7 @@ export class MigrationRecords {
     return this.records.put(key, JSON.stringify(item));
   }
 
-  /** Keyed, because an item may hold a password that could be guessed. */
+  /** The digest is keyed, because an item may hold a password that could be guessed. */
   digestOf(value: unknown): string {
     return createHmac('sha256', this.secret).update(JSON.stringify(value)).digest('base64url');
   }

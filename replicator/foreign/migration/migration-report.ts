@@ -18,7 +18,7 @@ const plurals = {
   'service account': 'service accounts',
 } as const satisfies Record<Item['kind'], string>;
 
-/** One sentence for each of: the state, what was taken, the comparison, and MinIO's files. */
+/** One sentence for each of: the state, what was migrated, the comparison, and MinIO's files. */
 export function renderOutcome(status: MigrationStatus): string[] {
   const { source, state, items, error } = status;
   const taken = Object.entries(plurals).flatMap(([kind, plural]) => {
@@ -26,7 +26,7 @@ export function renderOutcome(status: MigrationStatus): string[] {
     return length === 0 ? [] : `${length} ${length === 1 ? kind : plural}`;
   });
   const noted = items.filter(({ notes }) => notes.length > 0).length + unprovenOf(status).length;
-  // What a MinIO that runs, or has run, has besides cannot be known.
+  // If MinIO is running, or has run since, it may have further data that is unknown here.
   const isUnchanged = source.startsWith('/') && status.folder?.hasMinioRunSince !== true;
   return [
     `The migration from ${source} ${stateOf(status)}.`,

@@ -2,10 +2,13 @@
 import { type Static, Type } from 'typebox';
 import { readSecretFile } from '#common/documents/secret-file';
 
-/** Its name in imports. No source of `import-sources.yaml` can have it. */
+/** The name of this source in imports. No source of `import-sources.yaml` can have this name. */
 export const migrationSource = '@minio';
 
-/** The buckets that were found to have versions, as one may whose configuration was lost. */
+/**
+ * The buckets that were found to have versions, which is possible in a bucket whose configuration
+ * was lost.
+ */
 const versioned = Type.Optional(Type.Array(Type.String()));
 
 const Source = Type.Union([
@@ -36,6 +39,6 @@ export const readMigrationSource = (path: string): MigrationSource | undefined =
 export const renderMigrationSource = (source: MigrationSource | undefined): string =>
   `${JSON.stringify({ version: 1, source })}\n`;
 
-/** Has no secret. */
+/** The result contains no secret. */
 export const addressOf = (source: MigrationSource): string =>
   'folder' in source ? source.folder : source.endpoint;

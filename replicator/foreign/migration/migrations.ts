@@ -4,10 +4,11 @@
  * 1. `configuring` creates the buckets with their rules and the IAM, and starts an import for each
  *    bucket. From then on clients can switch.
  * 2. `importing` waits for a verifying pass over all imports that finds no difference. Until the
- *    end, all follow the source.
- * 3. What they listed is compared with the source's own counts. A difference leads back to step 2.
- * 4. The configuration is read once more. What has changed is reported, and what is new is taken. A
- *    new bucket leads back to step 2.
+ *    end, all imports follow the source.
+ * 3. What the imports listed is compared with the source's own counts. A difference leads back to
+ *    step 2.
+ * 4. The configuration is read once more. What has changed is reported, and what is new is
+ *    migrated. A new bucket leads back to step 2.
  * 5. The decision is stored, and the imports are completed.
  */
 
@@ -86,7 +87,9 @@ export class Migrations {
     return this.records.find();
   }
 
-  /** Repeating it for the source of an active migration changes only the key and the options. */
+  /**
+   * Repeating the call for the source of an active migration changes only the key and the options.
+   */
   async start(given: MigrationSource, options: ImportOptions): Promise<void> {
     const { clock, random, administrator } = this.parts;
     const address = addressOf(given);
@@ -230,7 +233,7 @@ export class Migrations {
     const lastPassUs = lastPassUsOf(imports, clock.nowUs());
     if (lastPassUs === undefined) return false;
     let { comparison } = migration;
-    // A census of a folder costs as much as a pass, so it is taken at most once for each.
+    // A census of a folder costs as much as a pass, so it is taken at most once for each pass.
     if (comparison?.lastPassUs !== lastPassUs || !('folder' in source)) {
       const minio = this.open(source);
       const census = await minio.census(await minio.buckets(), signal);

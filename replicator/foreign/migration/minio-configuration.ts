@@ -27,7 +27,10 @@ export interface MinioServiceAccount {
   readonly name: string;
   readonly description: string;
   readonly expiration: string;
-  /** Empty if it has its parent's rights. It has none if the policy has no statement. */
+  /**
+   * Empty if the service account has its parent's rights. It has no rights if the policy has no
+   * statement.
+   */
   readonly policy: string;
 }
 
@@ -75,7 +78,7 @@ export interface MinioConfiguration {
   census(buckets: readonly string[], signal?: AbortSignal): Promise<Census>;
   buckets(): Promise<readonly string[]>;
   documents(bucket: string): Promise<BucketDocuments>;
-  /** Undefined for a release that cannot export it. */
+  /** Undefined for a release that cannot export its IAM. */
   iam(): Promise<IamExport | undefined>;
 }
 
@@ -142,7 +145,10 @@ export function parseIamExport(files: Json): IamExport {
   };
 }
 
-/** Older consoles sent `null` for no policy. MinIO takes it so, but not an empty list. */
+/**
+ * Older consoles sent `null` for no policy. MinIO treats `null` as no policy, but not an empty
+ * list.
+ */
 function ownPolicyOf({ claims }: Json): string {
   const text = Buffer.from(textOf(jsonObject(claims).sessionPolicy), 'base64').toString();
   const isUnset = /^(null|\{(,?"(Version|ID|Statement)":(""|null))*\})$/.test(

@@ -17,7 +17,7 @@ export interface OwnRequest {
 export interface OwnResponse {
   readonly status: number;
   readonly body: string;
-  /** Of an error. */
+  /** The error code, if the request failed. */
   readonly code: string;
   readonly message: string;
 }
@@ -29,7 +29,10 @@ export class OwnApi {
     this.send = send;
   }
 
-  /** Returns the reason of a refusal. `harmless` is the code that says it was done before. */
+  /**
+   * Returns the reason of a refusal. `harmless` is the code that says that the change was made
+   * before.
+   */
   async change(request: OwnRequest, harmless?: string): Promise<string | undefined> {
     const { status, code, message } = await this.decide(request);
     return status < 300 || code === harmless ? undefined : message.replace(/\.?$/, '.');
@@ -41,7 +44,10 @@ export class OwnApi {
     return status < 300 ? body : undefined;
   }
 
-  /** A bucket's configuration, or '' if it has none. A refusal does not show that. */
+  /**
+   * A bucket's configuration, or '' if it has none. A refused request throws, since it does not
+   * prove that there is none.
+   */
   async readConfiguration(path: string): Promise<string> {
     const request = { method: 'GET', path } as const;
     const response = await this.send(request);

@@ -46,7 +46,10 @@ export class ServerConfiguration implements MinioConfiguration {
     });
   }
 
-  /** The buckets with counted versions, or IDs on their first page. To list all takes hours. */
+  /**
+   * The buckets with counted versions, or IDs on their first page. Listing all objects would take
+   * hours.
+   */
   async findVersioned(): Promise<string[]> {
     const found: string[] = [];
     const { buckets: counts } = await this.census();

@@ -1,4 +1,4 @@
-/** Creates a bucket of MinIO with its rules, and starts the import of its objects. */
+/** Recreates a bucket of MinIO with its rules, and starts the import of its objects. */
 import { Failure, isFailure } from '#common';
 import { allowsLess, canonicalForm } from './canonical-form.ts';
 import {
@@ -26,7 +26,10 @@ const kmsKeyElement = /<KMSMasterKeyID>(?:arn:aws:kms:)?([\w./:@=+-]{1,244})</;
 const ownKeyEncryption =
   '<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>';
 
-/** A text is the reason why the bucket is left. Without its rules, it would lose its locks. */
+/**
+ * A returned text is the reason why the bucket is skipped. Without its rules, the bucket would lose
+ * its locks.
+ */
 export async function readDocuments(
   minio: Pick<MinioConfiguration, 'documents'>,
   bucket: string,
@@ -38,7 +41,7 @@ export async function readDocuments(
   });
 }
 
-/** Returns why the bucket was left, or the rules that were. */
+/** Returns why the bucket was skipped, or the rules that were skipped. */
 export async function takeBucket(
   { api, hasTrustedProxies, startImport, createKey }: BucketParts,
   bucket: string,
@@ -65,10 +68,10 @@ export async function takeBucket(
   }
   // MinIO ignores the public ACLs that its clients send.
   await put('publicAccessBlock', ignoringPublicAcls);
-  // It applies to the copies, so it comes before the import.
+  // The default encryption applies to the copies, so it comes before the import.
   await put('encryption', encryption && ownKeyEncryption);
   if (encryption?.includes('aws:kms')) notes.push("It is encrypted with SSE-S3, not a KMS's key.");
-  // Its clients may name the key in their requests, with or without MinIO's prefix.
+  // The bucket's clients may name the key in their requests, with or without MinIO's prefix.
   const [, key] = kmsKeyElement.exec(encryption ?? '') ?? [];
   if (key !== undefined) for (const name of [key, `arn:aws:kms:${key}`]) await createKey(name);
   try {
@@ -91,7 +94,9 @@ export async function takeBucket(
   return notes;
 }
 
-/** Removes the policy that was taken, if MinIO's allows less by now. True if it did. */
+/**
+ * Removes the policy that was migrated, if MinIO's policy now allows less. True if it was removed.
+ */
 export async function revokePublicAccess(
   api: OwnApi,
   bucket: string,

@@ -2,8 +2,8 @@
  * Creates MinIO's policies, groups, users and service accounts through the admin API.
  *
  * Invariant: no key ever has more rights than it had in MinIO. A user is enabled last, and stays
- * disabled if one of its policies with a Deny, or a disabled group, was left. A user or key is also
- * disabled if its rights come from something that has changed in MinIO since it was taken.
+ * disabled if one of its policies with a Deny, or a disabled group, was skipped. A user or key is
+ * also disabled if its rights come from something that has changed in MinIO since it was migrated.
  */
 
 import {
@@ -25,7 +25,7 @@ import {
 import { adminPath, type OwnApi, type OwnRequest } from './own-api.ts';
 import { takenPolicy } from './source-address.ts';
 
-/** A key's policy only narrows its owner's rights, so this one leaves none. */
+/** A key's policy only narrows its owner's rights, so this policy leaves no rights. */
 const noRights = JSON.stringify({
   Version: '2012-10-17',
   Statement: [{ Effect: 'Deny', Action: ['s3:*'], Resource: ['arn:aws:s3:::*'] }],
@@ -65,7 +65,7 @@ export async function takeIam(parts: IamParts): Promise<void> {
   await revokeAccess(parts, known);
 }
 
-/** Disables what MinIO has disabled, deleted or restricted since it was taken. */
+/** Disables what MinIO has disabled, deleted or restricted since it was migrated. */
 async function revokeAccess(parts: IamParts, known: ReadonlySet<string>): Promise<void> {
   const { iam, ledger, api } = parts;
   // After a refusal, the item keeps the note that asks the operator to repeat the change.
@@ -90,7 +90,7 @@ async function revokeAccess(parts: IamParts, known: ReadonlySet<string>): Promis
     { note: restrictedNote, all: true },
   );
   await ledger.revoke('group', async (group) => {
-    // To disable a deleted group would lock out former members for good.
+    // Disabling a deleted group would lock out former members for good.
     if (iam.groups.get(group)?.isEnabled !== false) return false;
     return await send({ method: 'PUT', path: adminPath('set-group-status', { group, status }) });
   });
@@ -151,7 +151,8 @@ async function attach(
       left.set(policy, 'That policy was left.');
       continue;
     }
-    // MinIO's folder lacks the built-in policies, and MinIO ignores any other that is missing.
+    // MinIO's folder lacks the built-in policies, and MinIO ignores any other policy that is
+    // missing.
     if (!isStored && !builtInPolicies.includes(policy)) continue;
     const conflict = isStored ? undefined : await findPolicyConflict(parts.api, policy, undefined);
     if (conflict !== undefined) {
@@ -242,7 +243,7 @@ async function takeServiceAccount(
     ...((!isEnabled || isLockedOut || outdated !== undefined) && { status: 'off' }),
   });
   const info = adminPath('info-service-account', { accessKey });
-  // An interrupted attempt may have created it.
+  // An interrupted attempt may have created the service account.
   if ((await api.find(info)) !== undefined) return notes;
   const path = adminPath('add-service-account');
   return (await api.change({ method: 'PUT', path, body, encrypts: true })) ?? notes;

@@ -22,7 +22,7 @@ export async function checkFolder(drive: Drive, roomBytes: number): Promise<stri
   const versioned = new Set<string>();
   let bytes = 0;
   for (const bucket of buckets) {
-    // The migration leaves it, and says why.
+    // The migration skips this bucket, and says why.
     if (typeof (await readDocuments(configuration, bucket)) === 'string') continue;
     for await (const key of drive.keys(bucket, { prefix: '', marker: '' }))
       for (const { id, object } of await checkedVersions(drive, bucket, key)) {

@@ -10,7 +10,7 @@ import { decodeXlMeta, type XlObject, type XlVersion } from './xl-meta.ts';
 
 export const systemBucket = '.minio.sys';
 
-/** 10,000 versions with the largest inline data that MinIO keeps for a version fit in it. */
+/** 10,000 versions with the largest inline data that MinIO keeps for a version fit in this size. */
 export const metaBytesMax = 192 * 2 ** 20;
 const entriesMax = 5_000_000;
 const cachedEntriesMax = 1_000_000;
@@ -65,7 +65,10 @@ export class Drive {
     this.root = root;
   }
 
-  /** In the order of keys: `a` and `a/` may be keys in `path`, and `a//` stands for those below. */
+  /**
+   * In the order of keys: `a` and `a/` may be keys in `path`, and `a//` stands for the keys below
+   * `a/`.
+   */
   async namesIn(path: string): Promise<readonly string[]> {
     const reading = this.folders.get(path) ?? this.readNames(path, entriesMax);
     this.folders.delete(path);
@@ -96,7 +99,7 @@ export class Drive {
     const names = new Set<string>();
     for await (const entry of (await unlessAbsent(this.entriesIn(path))) ?? []) {
       const { name } = entry;
-      // MinIO follows a link only if that is a whole bucket.
+      // MinIO follows a link only if the link stands for a whole bucket.
       const isLinked = path === '' && entry.isSymbolicLink() && (await this.hasFolder(name));
       if (!entry.isDirectory() && !isLinked) continue;
       if (name.endsWith(folderKeySuffix)) names.add(`${name.slice(0, -folderKeySuffix.length)}/`);
@@ -106,7 +109,10 @@ export class Drive {
     return [...names].sort(compareUtf8);
   }
 
-  /** Each object has a folder of its own, and to stream one costs three times as much. */
+  /**
+   * Each object has a folder of its own, and streaming such a small folder costs three times as
+   * much.
+   */
   async entriesIn(path: string): Promise<Iterable<fs.Dirent> | AsyncIterable<fs.Dirent>> {
     const folder = join(this.root, path);
     return (await fs.promises.stat(folder)).size <= smallFolderBytes
@@ -160,7 +166,10 @@ export class Drive {
     }
   }
 
-  /** After a failure, also for the size, the walk reads the name again if it needs it. */
+  /**
+   * After a failure, or if a file is too large, the walk reads the name again when it needs the
+   * name.
+   */
   private async readAhead(bucket: string, name: string): Promise<ReadAhead> {
     const reading = name.endsWith('//')
       ? this.readNames(join(bucket, name), aheadEntriesMax).then((names) => ({ names }))
@@ -185,7 +194,7 @@ export class Drive {
     const file = await unlessAbsent(open(join(this.root, path), openFlags));
     if (file === undefined) return undefined;
     try {
-      // To examine or close a file that is open for reading does not wait for the disk.
+      // Examining or closing a file that is open for reading does not wait for the disk.
       const stat = fs.fstatSync(file);
       if (stat.isDirectory()) return undefined;
       if (!stat.isFile()) throw new Malformed('it is not a regular file');

@@ -139,7 +139,9 @@ const isOfKms = (file: Buffer): boolean => file[0] === 1 && file[5] === '{'.char
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Its policy is a claim of its token. A token that cannot be read leaves no parent. */
+/**
+ * A service account's policy is a claim of its token. A token that cannot be read leaves no parent.
+ */
 function serviceAccountOf(identity: Json): unknown {
   const credentials = jsonObject(identity.credentials);
   const payload = String(credentials.sessionToken).split('.')[1] ?? '';

@@ -17,7 +17,7 @@ import { checkFormat, readBucketDocuments } from './folder-configuration.ts';
 import { findObstacle, objectInfoOf } from './object-fields.ts';
 import type { XlVersion } from './xl-meta.ts';
 
-/** It stands for a key whose `xl.meta` is damaged, so that only this key fails. */
+/** This version stands for a key whose `xl.meta` is damaged, so that only this key fails. */
 const damagedVersion: XlVersion = { id: 'null', modifiedUs: 1 };
 
 export class FolderSource implements ImportSource {

@@ -2,7 +2,7 @@
 import { textOfHeader } from '#common/http/header-text';
 
 const depthMax = 16;
-/** A version of 10,000 parts has about 50,000. */
+/** A version of 10,000 parts has about 50,000 values. */
 const valuesMax = 500_000;
 
 /** The reason why a file of MinIO cannot be decoded. It never quotes the content. */

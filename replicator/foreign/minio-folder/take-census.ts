@@ -1,6 +1,6 @@
 /**
- * Accounts for every directory entry of MinIO's folder. It shares no walk with the import's reader,
- * so it also finds what that skips. Each lane holds one open folder for each level.
+ * Accounts for every directory entry of MinIO's folder. The census shares no walk with the import's
+ * reader, so it also finds what the reader skips. Each lane holds one open folder for each level.
  */
 import { join } from 'node:path';
 import { inParallel, systemCodeOf } from '#common';
@@ -78,7 +78,9 @@ async function visit(walk: Walk, path: string, parts: ReadonlySet<string>): Prom
   }
 }
 
-/** Undefined without an `xl.meta`. A damaged one has one version, as in the import's listing. */
+/**
+ * Undefined without an `xl.meta`. A damaged file counts as one version, as in the import's listing.
+ */
 async function versionsIn(drive: Drive, path: string): Promise<XlVersion[] | undefined> {
   try {
     const file = await drive.readFile(join(path, 'xl.meta'), metaBytesMax);

@@ -63,7 +63,7 @@ export function decodeXlMeta(file: Buffer): XlVersion[] {
   return versions;
 }
 
-/** In pieces, because the memory of WebAssembly never shrinks. */
+/** Hashes in pieces, because the memory of WebAssembly never shrinks. */
 export function checksumOf(index: Buffer): number {
   const hash = create64();
   for (let at = 0; at < index.length; at += hashedPieceBytes)
@@ -76,7 +76,10 @@ function inlineData(bytes: Buffer): ReadonlyMap<unknown, unknown> {
   return asMap(bytes.length > 1 ? new MessagePack(bytes.subarray(1)).next() : undefined, 'data');
 }
 
-/** Undefined for what was deleted, and is kept until a tier or a replica has deleted it too. */
+/**
+ * Undefined for a version that was deleted, and is kept until a tier or a replica has deleted it
+ * too.
+ */
 function versionOf(
   entry: ReadonlyMap<unknown, unknown>,
   inline: ReadonlyMap<unknown, unknown>,

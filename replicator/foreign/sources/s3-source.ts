@@ -178,7 +178,7 @@ export class S3Source implements ImportSource {
 
   /**
    * Google's store and Cloudflare R2 unpack a gzip object unless the request accepts gzip. R2 packs
-   * other objects if it does, so `encoding` accepts it only for an object that needs it.
+   * other objects if the request does, so `encoding` accepts it only for an object that needs it.
    */
   private async headAsStored(
     name: string,

@@ -50,7 +50,7 @@ export const fieldsUnder = (headers: Fields, prefix: string): Fields =>
       .map(([name, value]) => [name.slice(prefix.length), textOfHeader(value)]),
   );
 
-/** MinIO's second kind of user metadata. It keeps the header's whole name. */
+/** MinIO's second kind of user metadata. This kind keeps the header's whole name. */
 export const minioMetadataOf = (text: Fields): Fields =>
   Object.fromEntries(Object.entries(text).filter(([name]) => name.startsWith('x-minio-meta-')));
 

@@ -1,7 +1,7 @@
 /**
  * A Swift container as an import source.
  *
- * A large object or a symlink stays one if the containers that it refers to are imported too.
+ * A large object or a symlink keeps its type if the containers that it refers to are imported too.
  * Otherwise it would be unreadable here, so it becomes a plain object with the same content and
  * ETag.
  */
@@ -53,7 +53,7 @@ const Listing = Type.Array(Type.Union([Listed, Type.Object({ subdir: text })]));
 const Manifest = Type.Array(Type.Object({ name: Type.Optional(text) }));
 
 const containerBytesMax = 256;
-/** Without it, Swift answers from the first replica, which may be stale. */
+/** Without this header, Swift answers from the first replica, which may be stale. */
 const newest = { 'x-newest': 'true' };
 const isTrue = (value: string | undefined) => value?.toLowerCase() === 'true';
 const containerOf = (path: string) => path.replace(/^\/+/, '').split('/', 1)[0] ?? '';

@@ -120,7 +120,7 @@ export class AsyncBuckets {
   }
 
   /**
-   * The policy `default` leaves only the home's copy. The operator names the bucket, so it also
+   * The policy `default` leaves only the home's copy. The operator names the bucket, so a copy also
    * goes to a region that has taken the name of a removed one.
    */
   async setPolicy(container: Container, name: string): Promise<AppliedPolicy> {

@@ -33,7 +33,7 @@ const comparedCopiesMax = 100_000;
 export class BackgroundDecisions {
   private readonly site: BucketSite;
   private readonly shipper: Shipper;
-  /** By name, so that one confirmation serves the deletions of all its versions. */
+  /** Keyed by name, so that one confirmation serves the deletions of all its versions. */
   private readonly confirmed = new LRUCache<string, ReadonlySet<string>>({
     maxSize: confirmedVersionsMax,
     sizeCalculation: ({ size }) => size + 1,
@@ -48,7 +48,8 @@ export class BackgroundDecisions {
 
   /**
    * The bucket with its newest settings. They change at the home, which lacks a change only if it
-   * was restored from a snapshot. So a home goes on during a cut, unless it has started since.
+   * was restored from a snapshot. So a home continues while the link is down, unless it has
+   * restarted since.
    */
   async currentSettings(container: Container): Promise<Container> {
     checkRecovered(this.site, container);

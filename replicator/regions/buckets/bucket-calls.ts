@@ -68,7 +68,10 @@ export interface OfferContent {
   readonly transfer?: string;
 }
 
-/** A version, delete marker or deletion. Without content it queries whether the peer needs it. */
+/**
+ * A version, delete marker or deletion. An offer without content asks whether the peer needs the
+ * content.
+ */
 export interface Offer extends VersionSlot, Partial<OfferContent> {
   readonly stamp: string;
   readonly isDeleted?: true;
@@ -90,20 +93,20 @@ export interface Piece {
   readonly transfer: string;
   readonly index: number;
   readonly storageClass: string | undefined;
-  /** The receiver may compress it. The bytes are the original ones either way. */
+  /** The receiver may compress the body. The bytes are the original ones either way. */
   readonly compresses?: true;
   readonly bytes: Buffer;
 }
 
 export interface VersionRange extends VersionSlot {
-  /** Its `bodyTagOf`. */
+  /** The version's `bodyTagOf`. */
   readonly tag: string;
   readonly offset: number;
   readonly length: number;
 }
 
 export interface CheckedCopy {
-  /** Absent if all its data has been read. */
+  /** Absent if all the copy's data has been read. */
   readonly unreadable?: string | undefined;
 }
 
@@ -133,11 +136,14 @@ export interface EndedCopy {
 
 /** What a region knows of a bucket. */
 export interface CopyReport {
-  /** Also those of a home that has not recovered from a rollback. */
+  /** The settings are reported even by a home that has not recovered from a rollback. */
   readonly settings: BucketSettings | undefined;
   readonly ended: readonly EndedCopy[];
   readonly floorUs: number;
-  /** The caller has all that the callee acknowledged before this time, by its clock; or 0. */
+  /**
+   * The caller has everything that the callee acknowledged before this time, by the callee's clock;
+   * or 0.
+   */
   readonly sentUntilUs: number;
   /** The time since `sentUntilUs`. */
   readonly lagUs: number;
@@ -152,14 +158,17 @@ export interface ProposedWrite extends OfferContent {
 export interface AcceptedWrite {
   readonly versionId: string | undefined;
   readonly replaced: boolean;
-  /** Without its bytes, which the proposer has. Undefined if it has been replaced already. */
+  /**
+   * The version without its bytes, which the proposer has. Undefined if the version has been
+   * replaced already.
+   */
   readonly offer: Offer | undefined;
 }
 
 export interface RegionPolicy {
   readonly name: string;
   readonly regions: readonly string[];
-  /** Those of `regions` that were removed, even if a joined region has such a name now. */
+  /** The entries of `regions` that were removed, even if a joined region has such a name now. */
   readonly missing?: readonly string[];
 }
 
@@ -187,7 +196,7 @@ export interface BucketCalls {
   readVersion(bucket: BucketRef, range: VersionRange): Promise<Buffer | undefined>;
   /** Starts `findUnreadable` unless the job is running. Undefined until the job has ended. */
   checkCopy(bucket: BucketRef, job: string): Promise<CheckedCopy | undefined>;
-  /** Unlike the other calls about a bucket, it fetches no settings and needs no copy. */
+  /** Unlike the other calls about a bucket, this call fetches no settings and needs no copy. */
   report(bucket: BucketRef): Promise<CopyReport>;
   /** Sends one name to the caller. */
   flush(bucket: BucketRef, name: string): Promise<void>;

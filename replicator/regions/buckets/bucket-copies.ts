@@ -108,9 +108,9 @@ export async function createBucket(
 }
 
 /**
- * Opens a new bucket once every region has its copy. Until then it is empty, so it can be deleted
- * if another region has created the same name meanwhile. After any other failure, the bucket's
- * upkeep tries again.
+ * Opens a new bucket once every region has its copy. Until then the bucket is empty, so it can be
+ * deleted if another region has created the same name meanwhile. After any other failure, the
+ * bucket's upkeep tries again.
  */
 export async function finishCreation(site: BucketSite, container: Container): Promise<Container> {
   const failures = await announce(site, container);
@@ -125,7 +125,7 @@ export async function finishCreation(site: BucketSite, container: Container): Pr
 }
 
 /**
- * A policy without regions leaves only the home's copy. Copies leave only after the new ones were
+ * A policy without regions leaves only the home's copy. Copies leave only after the new copies were
  * created, so that a refusal changes nothing.
  */
 export async function setRegions(
@@ -237,7 +237,9 @@ export async function deleteBucket(site: BucketSite, container: Container): Prom
   else await callHome(site, container).deleteBucket(bucketRef(container));
 }
 
-/** Blocks writers everywhere, checks that all copies are empty, and deletes the home's first. */
+/**
+ * Blocks writers everywhere, checks that all copies are empty, and deletes the home's copy first.
+ */
 export async function deleteAtHome(site: BucketSite, container: Container): Promise<void> {
   checkCreated(container);
   const polling = {
@@ -306,7 +308,9 @@ export async function refreshPeers(site: BucketSite, container: Container): Prom
   );
 }
 
-/** Deletes this region's copy. One that holds objects after all becomes an ordinary container. */
+/**
+ * Deletes this region's copy. A copy that holds objects after all becomes an ordinary container.
+ */
 export async function endCopy(site: BucketSite, container: Container): Promise<void> {
   try {
     if ((await readContainer(site.context, container))?.id === container.id)

@@ -94,7 +94,7 @@ export const mayHaveLost = async ({ context, link }: BucketSite, uid: string): P
   (link.isStale() || (await wasLost(context, { uid, role: 'home' }))) &&
   (await listEnded(context, uid)).length === 0;
 
-/** What a rollback adds to the losers that the merge of this offer keeps as conflicts. */
+/** The further losing versions that the merge of this offer keeps as conflicts after a rollback. */
 export const rollbackRulesOf = (
   { link }: BucketSite,
   { versionId, isDeleted }: Offer,
@@ -122,7 +122,9 @@ export const nameTaken = (name: string, region: string): Error =>
 export const isNameTaken = (error: unknown): boolean =>
   isFailure(error) && error.code === 'container-name-taken';
 
-/** The region has nothing of the bucket, and cannot get it until another container is deleted. */
+/**
+ * The region has nothing of the bucket, and cannot get a copy until another container is deleted.
+ */
 export const isDisplaced = (error: unknown): boolean =>
   isFailure(error) && error.facts.isDisplaced === true;
 
@@ -242,7 +244,7 @@ async function reattach(
   return attached;
 }
 
-/** Takes the newest settings of those copies that answer. */
+/** Takes the newest settings of the copies that answer. */
 export async function fetchNewestSettings(
   site: BucketSite,
   container: Container,
@@ -264,8 +266,8 @@ export async function fetchNewestSettings(
 }
 
 /**
- * Only with the home's confirmation: another copy may have missed the bucket's deletion. A home
- * that has lost the bucket by a rollback takes it from any copy.
+ * Creates a copy only with the home's confirmation: another copy may have missed the bucket's
+ * deletion. A home that has lost the bucket by a rollback takes the bucket from any copy.
  */
 async function createCopy(
   site: BucketSite,

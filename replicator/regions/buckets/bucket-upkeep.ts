@@ -37,7 +37,8 @@ const abandonedPolls = 30;
 export async function reconcileBucket(upkeep: Upkeep, known: Container): Promise<void> {
   const { site } = upkeep;
   const stored = await readContainer(site.context, known);
-  // The other regions do not know that it is internal, and would admit all of its project.
+  // The other regions do not know that the bucket is internal, and would admit every user of its
+  // project.
   if (stored !== undefined && isInternal(stored) && regionsOf(stored) !== undefined) {
     await detach(site, stored);
     return await refreshPeers(site, stored);

@@ -2,9 +2,9 @@
  * Removes this region's copy of a bucket, once the others are shown to have everything:
  *
  * 1. The home marks the copy as leaving, which stops its writers.
- * 2. `drain` compares it with every copy that stays, has each read its data, and stores their
- *    regions' epochs.
- * 3. The home takes it off the list, and records that it has ended.
+ * 2. `drain` compares the copy with every copy that stays, has each of those read its data, and
+ *    stores their regions' epochs.
+ * 3. The home takes the copy off the list, and records that it has ended.
  * 4. `erase` deletes its rows, for as long as step 2 is still true of a copy.
  */
 import { inParallel, pollUntil } from '#common';
@@ -50,7 +50,10 @@ const catchUpPolls = 60;
 const inFlightMax = 32;
 const pageRows = 1_000;
 
-/** Also for a copy that stays, after the home has moved: it is compared with the new home only. */
+/**
+ * Also runs for a copy that stays, after the home has moved: that copy is compared with the new
+ * home only.
+ */
 export async function drain(
   { site, comparisons, signal }: Upkeep,
   container: Container,

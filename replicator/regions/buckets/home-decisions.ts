@@ -3,7 +3,8 @@
  *
  * 1. The client's region ships its versions of the name to the home.
  * 2. The home decides by an ordinary compare-and-set.
- * 3. It ships the name back, also after a refusal, so the client reads what the decision used.
+ * 3. The home ships the name back, also after a refusal, so the client reads what the decision
+ *    used.
  */
 import { isFailure, randomHex } from '#common';
 import {
@@ -127,7 +128,7 @@ export class HomeDecisions {
     const { site } = this;
     const { container, name } = ref;
     if (options.onlyIf !== undefined && !isAtHome(container)) throw ruleNoLongerApplies();
-    // The home's clock decides an expiry, but a region frees its space also without the home.
+    // The home's clock decides an expiry, but a region frees its space even without the home.
     const { region } = homeOf(getRegions(container));
     if (isBackground(options) && !isAtHome(container) && !site.link.isReachable(region))
       return await this.background.delete(ref, options);
@@ -233,8 +234,8 @@ export class HomeDecisions {
   }
 
   /**
-   * Step 1. A new home also queries the surviving regions until they have sent everything. One that
-   * was rolled back queries all, and learns from its offers what they have deleted.
+   * Step 1. A new home also queries the surviving regions until they have sent everything. A home
+   * that was rolled back queries all regions, and learns from its offers what they have deleted.
    */
   private async gather({ container, name }: ObjectRef, fromAll = false): Promise<void> {
     const { link } = this.site;

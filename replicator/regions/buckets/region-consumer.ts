@@ -14,7 +14,7 @@ import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
 /** About 1,000 objects a second at a round trip of 100 ms. */
 const inFlightMax = 256;
 const auditMs = 86_400_000;
-/** After a comparison has failed. */
+/** The delay before another audit, after a comparison has failed. */
 const reauditMs = 60_000;
 
 export function regionConsumer(parts: UpkeepParts): FeedConsumer {
@@ -57,7 +57,7 @@ function peerOf({ site, shipper, comparisons }: UpkeepParts, job: CopyPair): Fee
       await noteSegments(site, container, newest?.row);
     },
     sendSettings: async () => {
-      // Not urgent, so that a rollback to before this revision is noticed.
+      // The call is not urgent, so that a rollback to before this revision is noticed.
       await pausing(link.call(to.region, false).merge(bucketRef(container), [], 'forced'));
     },
     scan: (after, signal) => pausing(comparisons.audit(job, after, signal)),
@@ -75,7 +75,7 @@ function upkeepOf(parts: UpkeepParts, container: Container): FeedDestination {
   };
 }
 
-/** Has no audit, so it scans once, and again only after a gap in the feed. */
+/** This job has no audit, so it scans once, and again only after a gap in the feed. */
 function expiryOf({ site }: UpkeepParts, container: Container): FeedDestination {
   return {
     key: 'expiry',

@@ -42,7 +42,7 @@ export const regionCopies =
       }));
   };
 
-/** The peer's side. Undefined unless it has the version with these stored bytes. */
+/** The peer's side. Undefined unless this region has the version with these stored bytes. */
 export async function readVersion(
   context: ObjectContext,
   container: Container,

@@ -110,7 +110,7 @@ export class RegionPolicies {
     for (const policy of theirs) await this.store(policy);
   }
 
-  /** Returns when all members of this region have read it. */
+  /** Returns when all members of this region have read the policy. */
   async store({ name, regions, missing = [] }: RegionPolicy): Promise<void> {
     const { context, link, pollMs } = this.site;
     const records = createRecords(context);
@@ -160,7 +160,7 @@ export class RegionPolicies {
 export const joinedOf = ({ regions, missing = [] }: RegionPolicy): string[] =>
   regions.filter((region) => !missing.includes(region));
 
-/** A region that has a copy already replaces none. */
+/** A region that has a copy already cannot replace a missing region. */
 export function replaceMissing(
   present: readonly string[],
   before: readonly string[],

@@ -119,7 +119,8 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
     settings: async (named, uid) => {
       const container = await readContainer(context, named);
       const regions = container && regionsOf(container);
-      // The caller would take a missing bucket for a deleted one, and stale settings for new ones.
+      // The caller would take a missing bucket for a deleted bucket, and stale settings for new
+      // settings.
       const isMissing = regions === undefined || (uid ?? regions.uid) !== regions.uid;
       if (isMissing && (await mayHaveLost(site, uid ?? ''))) throw rolledBack(site, named);
       if (container === undefined || regions === undefined) return undefined;
@@ -146,7 +147,7 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
   };
 }
 
-/** One object's failure is its verdict, so that the others of its batch succeed. */
+/** One object's failure is its verdict, so that the other objects of the batch succeed. */
 async function receive(
   site: BucketSite,
   { container, to }: Opened,

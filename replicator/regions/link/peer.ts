@@ -56,7 +56,7 @@ export class Peer {
     return this.connection(isUrgent).call(`${service}/${method}`, args);
   }
 
-  /** Does not wait for a dial that is under way; that one closes its own connections. */
+  /** Does not wait for a dial that is under way; such a dial closes its own connections. */
   close(): void {
     void this.job.stop();
     this.disconnect('the link was closed');

@@ -46,7 +46,7 @@ export interface IncomingRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly isAborted: boolean;
-  /** Call only after authentication: it lifts the time limit of an anonymous connection. */
+  /** Call only after authentication: this call lifts the time limit of an anonymous connection. */
   readBody(): Promise<Buffer>;
   /** Discards any unread part of the request. */
   respond(body: Buffer, bandwidth: Bandwidth): Promise<void>;

@@ -42,7 +42,9 @@ export const lineOf = (kind: ProtectedKind, one: UnderReplicated): UnderReplicat
   error: one.error ?? null,
 });
 
-/** It reads only when it is asked. A kind that does not answer keeps its previous list. */
+/**
+ * The board reads its lists only on request. A kind that does not answer keeps its previous list.
+ */
 export class ProtectionBoard {
   private readonly parts: ProtectionBoardParts;
   private readonly pages = new Map<ProtectedKind, UnderReplicatedPage>();

@@ -3,7 +3,8 @@
  *
  * 1. Every region starts the missing copies. That is idempotent, and needs no record of its own.
  * 2. The regions are polled until none lists a copy that is still being filled.
- * 3. What is left then gets two more attempts, because a failure may be transient.
+ * 3. The copies that are still missing then get two more attempts, because a failure may be
+ *    transient.
  *
  * One call lasts a few seconds, and the command repeats it. So nothing polls after an interruption.
  */
@@ -48,7 +49,7 @@ interface Restoration {
 }
 
 interface PeerCalls {
-  /** False while it runs: ask again with the same ID. */
+  /** False while the restoration runs: ask again with the same ID. */
   restore(id: string, restoration: Restoration): Promise<boolean>;
   progress(): Promise<RegionProtection>;
 }
@@ -116,7 +117,7 @@ async function protect(
   }
 }
 
-/** Without `--replace`, a joined region replaces the removed one whose name it has. */
+/** Without `--replace`, a joined region replaces the removed region whose name it has. */
 function planRestoration(
   { store: { directory } }: ProtectionCallParts,
   { replace = [], without: abandoned = [] }: ProtectArguments,
@@ -141,7 +142,7 @@ function planRestoration(
   return { replacements, abandoned };
 }
 
-/** A region that stays unreachable fails the calls to it, and holds up no other. */
+/** A region that stays unreachable fails the calls to it, and holds up no other region. */
 async function untilConnected(
   { regions, clock }: ProtectionCallParts,
   names: readonly string[],
@@ -175,7 +176,7 @@ function ownCalls(parts: ProtectionCallParts): PeerCalls {
   };
 }
 
-/** Reads on only while every resource so far is blocked. */
+/** Reads further pages only while every resource so far is blocked. */
 async function progressOf({
   kinds,
   regions,

@@ -6,18 +6,20 @@ export interface UnderReplicated {
   readonly name: string;
   /** The bucket's policy, or the volume's type. */
   readonly policy: string;
-  /** The regions that should have a copy and have no complete one. Empty if any region would do. */
+  /**
+   * The regions that should have a copy and have no complete copy. Empty if any region would do.
+   */
   readonly missing: readonly string[];
   /** A joined region is receiving each missing copy, so no operator has to act. */
   readonly isRestoring: boolean;
-  /** A container of the same account whose large objects have segments in this one. */
+  /** A container of the same account whose large objects have segments in this container. */
   readonly segmentsOf?: string;
   /** Why the copy cannot be restored, or makes no progress, with the remedy. */
   readonly error?: string;
 }
 
 export interface UnderReplicatedPage {
-  /** Of all pages. */
+  /** The total over all pages. */
   readonly total: number;
   /** Sorted by name. */
   readonly resources: readonly UnderReplicated[];
@@ -31,7 +33,10 @@ export interface Replacement {
 
 /** One kind of resource, in the local region. */
 export interface Protection {
-  /** The resources whose names follow `after`. It is polled, so it must not call other regions. */
+  /**
+   * The resources whose names follow `after`. This method is polled, so it must not call other
+   * regions.
+   */
   list(after: string, limit: number): Promise<UnderReplicatedPage>;
   /**
    * Starts the missing copies, and rewrites the policies or types that name a replaced region. It

@@ -11,7 +11,7 @@ export interface UnderReplicatedLine {
   readonly missing: readonly string[];
   /** The copies are being filled. */
   readonly restoring: boolean;
-  /** A container of the same account whose large objects have segments in this one. */
+  /** A container of the same account whose large objects have segments in this container. */
   readonly segments_of: string | null;
   readonly error: string | null;
 }
@@ -19,7 +19,7 @@ export interface UnderReplicatedLine {
 export interface UnderReplicatedSummary {
   readonly buckets: number;
   readonly volumes: number;
-  /** The first of each kind. `pileus region protect --list` has all. */
+  /** The first few resources of each kind. `pileus region protect --list` shows all of them. */
   readonly resources: readonly UnderReplicatedLine[];
   /** Null if there are none. */
   readonly remedy: string | null;

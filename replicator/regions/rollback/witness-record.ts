@@ -6,12 +6,13 @@
  * peer then passes through these stages:
  *
  *  1. `awaiting`: the peer compares what it has with this region.
- *  2. `forwarding`: once no peer is awaited, this region compares in turn. It may have received
- *     writes of its own from one peer that another never had.
+ *  2. `forwarding`: once no peer is awaited, this region runs its own comparisons. It may have
+ *     received writes of its own from one peer that another never had.
  *  3. `done`.
  *
  * Invariant: a lineage advances only together with a check of that peer's testimony. Progress after
- * a rollback therefore cannot hide it, even if a snapshot with memory resumes the same run.
+ * a rollback therefore cannot hide the rollback, even if a snapshot with memory resumes the same
+ * run.
  */
 import { type Static, Type } from 'typebox';
 import {
@@ -59,7 +60,7 @@ export type WitnessRecord = Static<typeof WitnessRecord>;
 
 /** What one region tells another in each heartbeat and witnessed call. */
 export const Testimony = Type.Object({
-  /** The speaker's `pairKey`. */
+  /** The sending region's `pairKey`. */
   pair: text,
   epoch: text,
   isRefilling: Type.Boolean(),

@@ -97,7 +97,7 @@ export class Witness {
     );
   }
 
-  /** Stores the peer's position, and a new one of this region. */
+  /** Stores the peer's position, and a new position of this region. */
   async advance(from: Peer, testimony: unknown): Promise<void> {
     const [key, change] = [this.keyOf(from), this.hearing(from, testimony)];
     const next = { run: this.run, nowUs: this.parts.clock.nowUs() };
@@ -128,7 +128,7 @@ export class Witness {
     return (record) => hear(record, testimony, hearing);
   }
 
-  /** Group commit: the changes that arrive during one write share the next. */
+  /** Group commit: the changes that arrive during one write share the next write. */
   private commit(change: Change): Promise<void> {
     if (this.waiting === undefined) {
       const changes: Change[] = [];

@@ -35,9 +35,9 @@ export interface LostItem {
   readonly ref: ObjectRef;
   readonly info: ObjectInfo;
   readonly blobs: readonly BodyBlob[];
-  /** Absent if all of it is lost. */
+  /** Absent if the whole object is lost. */
   readonly ranges: readonly ByteRange[] | undefined;
-  /** The devices take its blobs for intact, and would not replace them. */
+  /** The devices take the object's blobs for intact, and would not replace them. */
   readonly hasBadFrames: boolean;
   restoreRow(body: Buffer): Promise<void>;
 }
@@ -47,7 +47,7 @@ interface Span {
   readonly length: number;
 }
 
-/** A blob, or without one the inline body. */
+/** A blob, or the inline body of an object without blobs. */
 interface Piece extends Span {
   readonly blob?: BodyBlob;
 }
@@ -57,7 +57,7 @@ export const isLostData = (error: unknown): boolean =>
 
 export function repairItem(context: ObjectContext, item: LostItem, copy: VersionCopy) {
   const largest = item.blobs.reduce((most, { length }) => Math.max(most, length), 0);
-  // A blob, its compressed or coded form, and the next blob.
+  // The memory for a blob, its compressed or coded form, and the next blob.
   const step = { job: 'repair of lost data', bytes: 3 * largest };
   return context.memoryBudget.step(step, async () => {
     const { info } = item;
@@ -109,7 +109,9 @@ class ItemRepair {
     }
   }
 
-  /** Without the customer's key, only the random IV and the copy's own checksums vouch for it. */
+  /**
+   * Without the customer's key, only the random IV and the copy's own checksums vouch for the data.
+   */
   private async check(part: Span & { readonly etag: string }): Promise<void> {
     const { item, copy, key } = this.input;
     if (hasCustomerKey(item.info) || !/^[0-9a-f]{32}$/.test(part.etag)) return;
@@ -200,7 +202,7 @@ function laidOut<T extends Pick<Span, 'length'>>(all: readonly T[]): (T & Span)[
   });
 }
 
-/** Those of the ascending spans that overlap the range. */
+/** Returns the spans that overlap the range. The spans must be in ascending order. */
 function within<T extends Span>(spans: readonly T[], { offset, length }: Span): T[] {
   const firstAfter = (isPast: (span: T) => boolean) => {
     let [low, high] = [0, spans.length];

@@ -1,4 +1,7 @@
-/** Fetches what a check has found lost from the other copies of it, and judges it again. */
+/**
+ * Fetches the data that a check has found lost from its other copies, and then judges the data
+ * again.
+ */
 import { LRUCache } from 'lru-cache';
 import { Failure, inParallel } from '#common';
 import type { CopyPlace, CopySource, StoredBucket, StoredItem } from '#objects';
@@ -12,14 +15,14 @@ import { type Attempt, asObstacle, PlaceSearch } from './search-places.ts';
 /** Restores lost segments from one copy of a volume, and fails if it restores none. */
 export type VolumeRepair = (probe: (id: string) => Promise<BlobCondition>) => Promise<void>;
 
-/** Each lists the nearest place first. */
+/** Each source lists the nearest place first. */
 export interface RepairSources {
   readonly versions: readonly CopySource[];
   volumes(volume: StoredVolume): Promise<readonly CopyPlace<VolumeRepair>[]>;
 }
 
 export interface RepairParts extends Pick<CheckerParts, 'objects' | 'clock'> {
-  /** For one round. */
+  /** The sources serve one round of repairs. */
   openSources(): Promise<RepairSources>;
 }
 
@@ -45,7 +48,10 @@ interface Remembered {
 
 const itemsAtOnce = 2;
 const rememberedMax = 10_000;
-/** Before the next attempt. It doubles, since each may cost requests to a backup's target. */
+/**
+ * The pause before the next attempt. It doubles, since each attempt may cost requests to a backup's
+ * target.
+ */
 const pauseMsMin = 3_000;
 const pauseMsMax = 600_000;
 const pauseWithoutCopyMs = 6 * 3_600_000;
@@ -89,7 +95,7 @@ export class Repairer {
     return (this.attempts.get(keyOf(subject))?.untilMs ?? 0) <= this.parts.clock.monotonicMs();
   }
 
-  /** Returns the place from which each was restored. */
+  /** Returns the place from which each item was restored. */
   private async attemptAll(due: readonly Damage[], signal: AbortSignal | undefined) {
     const origins = new Map<Damage, string>();
     let sources: Promise<RepairSources> | undefined;

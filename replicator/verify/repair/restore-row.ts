@@ -23,7 +23,7 @@ export async function restoreRow(
       const { deleted, meta, bytes, bodyLength } = row;
       if (bodyLength !== body.length) return;
       const write = { key, version, deleted, meta, bytes, body, copied: true };
-      // A newer write supersedes it.
+      // A newer write supersedes the restored row.
       await service.acceptRow(write);
     });
   }

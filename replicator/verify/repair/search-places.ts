@@ -9,7 +9,7 @@ export interface Attempt extends Search {
   readonly from?: string;
 }
 
-/** Lives for one round, so that a place which does not answer costs one timeout. */
+/** An instance lives for one round, so that a place which does not answer costs one timeout. */
 export class PlaceSearch {
   private readonly silent = new Map<string, Failure>();
 

@@ -13,7 +13,9 @@ export interface BlobState {
   readonly recordLength: number;
   /** The offset of an inline blob's data within its record. */
   readonly bodyAt: number;
-  /** The blocks' CRC32Cs. It is cached, so it should not pin a slab of Node's buffer pool. */
+  /**
+   * The blocks' CRC32Cs. The table is cached, so it should not pin a slab of Node's buffer pool.
+   */
   readonly table: Buffer;
   file: number;
   offset: number;
@@ -94,6 +96,9 @@ export function decodeDescriptor(
 export const startOf = ({ slot, offset, bodyAt }: BlobState): number =>
   slot === 0 ? offset + bodyAt : blobHeaderBytes;
 
-/** Sectors of the log, and then slots, which are first filled in the order of their numbers. */
+/**
+ * The approximate order on disk: the sectors of the log come first, and then the slots, which are
+ * first filled in the order of their numbers.
+ */
 export const positionOf = ({ slot, file, offset }: BlobState): number =>
   slot === 0 ? file * 2 ** 21 + (offset >>> 9) : 2 ** 48 + slot;

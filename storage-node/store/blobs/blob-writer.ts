@@ -38,11 +38,14 @@ export interface StreamedOptions {
   readonly ownFileBytesMin: number;
   readonly direct: DirectWrites;
   readonly isHardDisk: boolean;
-  /** Without the reserve. */
+  /** The free space, without the reserve. */
   readonly freeBytes: () => number;
 }
 
-/** The account of space misses what is gathered or allocated ahead, so both need this much. */
+/**
+ * The space account does not count bytes that are gathered or allocated ahead, so both require this
+ * much free space.
+ */
 const aheadFreeBytesMin = 4 * 1024 ** 3;
 
 /** The bytes that all writers of this thread may gather for long writes. */
@@ -61,7 +64,7 @@ export class StreamedBlob implements BlobWriter {
   private releases: (() => void)[] = [];
   private gatheredBytes = 0;
   private written = 0;
-  /** Of `longWriteMemory`. */
+  /** This writer's share of `longWriteMemory`. */
   private reservedBytes = 0;
   private slot: FreeSlot | undefined;
   private inFlight: Promise<void> = Promise.resolve();

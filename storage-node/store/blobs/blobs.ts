@@ -35,7 +35,7 @@ interface BlobRange {
   readonly isWhole?: boolean;
 }
 
-/** The body of a blob's log record. A damaged one is copied too, for its intact blocks. */
+/** The body of a blob's log record. A damaged body is copied too, for its intact blocks. */
 interface StoredBody {
   readonly body: Buffer;
   readonly isIntact: boolean;
@@ -230,7 +230,7 @@ export class Blobs implements BlobSink {
   }
 
   private async returnSlot(slot: FreeSlot): Promise<void> {
-    // Its size is unknown, so it is not kept for reuse.
+    // The slot's size is unknown, so the slot is not kept for reuse.
     await this.options.slots.release(slot, false);
   }
 
@@ -273,7 +273,8 @@ export class Blobs implements BlobSink {
     const state = this.options.blobStates.committed(key);
     if (state === undefined) throw blobMissing(key);
     const end = Math.min(offset + length, state.length);
-    // The intact blocks of a corrupt blob stay readable. Its last byte tells that it is not whole.
+    // The intact blocks of a corrupt blob stay readable. A read of its last byte fails, which shows
+    // that the blob is not whole.
     if (state.lost && (length === 0 || end === state.length)) throw blobCorrupt(key, 'checksum');
     if (offset >= end) {
       if (await this.hasBytes(key, state)) return nothing;

@@ -1,6 +1,6 @@
 /**
  * Batches the log records of blob files, which finish one by one and would each take a sync. While
- * more files queue for the disk, finished ones wait to join one group commit.
+ * more files queue for the disk, finished files wait to join one group commit.
  */
 import type { Clock, Timer } from '#common';
 

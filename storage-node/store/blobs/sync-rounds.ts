@@ -3,7 +3,7 @@
  * share the cache flushes, the file system's journal commit, and the group of their log records.
  */
 
-/** Each takes a thread of the pool. */
+/** Each sync takes a thread of the pool. */
 export const roundSyncsMax = 8;
 
 interface Round {

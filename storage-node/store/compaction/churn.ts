@@ -4,7 +4,10 @@
  */
 import type { Ledger } from '../ledger.ts';
 
-/** Leases and counters that are renewed all the time stay below this, between two reviews. */
+/**
+ * Leases and counters that are renewed all the time stay below this many dead bytes between two
+ * reviews.
+ */
 const calmBytesMax = 64 * 1024;
 const calmReviewsMin = 3;
 

@@ -66,7 +66,7 @@ export class Compaction {
   /** A file that is cut in the ledger, and not truncated yet. */
   private overlong: number | undefined;
   private stepping: Promise<unknown> = Promise.resolve();
-  /** The last step failed, or found no space although no other compaction had any. */
+  /** The last step failed, or found no space although no other compaction had claimed any. */
   private isStalled = false;
   /** The tail was mostly dead at the last review. */
   private deadTail: number | undefined;
@@ -96,10 +96,10 @@ export class Compaction {
     this.options.log.leave(file);
   }
 
-  /** Whether it would free space on a full disk. */
+  /** Whether compaction would free space on a full disk. */
   get canReclaim(): boolean {
     if (this.isStalled) return false;
-    // A write that another store refuses must not wait for files that this one will not compact.
+    // A write that another store refuses must not wait for files that this store will not compact.
     const isFull = this.options.space.pressure === 1;
     const fractionMax = isFull ? liveFractionOfFull : liveFractionOfTight;
     const hasFile = this.choice.emptiest(fractionMax) !== undefined;
@@ -273,7 +273,7 @@ export class Compaction {
       const { liveBytes, tombstoneBytes, gapBytes } = plan.whole;
       // The ledger knows of a record that the log or the index does not show.
       if (live > liveBytes || tombstones > tombstoneBytes) return this.giveUp(file);
-      // Records that died meanwhile could make up for a live one in a gap.
+      // Records that died meanwhile could make up for a live record in a gap.
       if (gapBytes === 0 || live === liveBefore) this.plan = plan;
     };
     return { file, from: logHeaderBytes, visit, finish };

@@ -12,9 +12,12 @@ export interface FileChoiceParts {
 
 /** A fuller file is compacted for its space only while the device refuses writes. */
 export const liveFractionOfTight = 0.95;
-/** A disk that is added to many takes only a small share off each. */
+/** A disk that is added to many others takes only a small share of the data off each. */
 export const liveFractionOfFull = 0.99;
-/** What a store at rest may keep, as shares of its live records and blob files. */
+/**
+ * The dead records and tombstones that an idle store may keep, as shares of its live records and
+ * blob files.
+ */
 const [deadShareMax, tombstoneShareMax] = [1 / 10, 1 / 32];
 /** Less than this is not worth a new file. */
 export const gainBytesMin = 4096;
@@ -50,7 +53,7 @@ export class FileChoice {
       .sort((a, b) => this.fractionOf(a) - this.fractionOf(b))[0];
   }
 
-  /** Of dead records, and of tombstones, a store may keep this much whatever its size. */
+  /** A store of any size may keep this many bytes of dead records, and as many of tombstones. */
   get slackBytes(): number {
     return Math.max(gainBytesMin, this.parts.logFileBytes / 1024);
   }

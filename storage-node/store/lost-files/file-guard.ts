@@ -91,7 +91,7 @@ export class FileGuard {
     if (this.loss !== undefined) throw this.loss;
     const { disk, folder } = this.options;
     const identity = joinPath(folder, 'device.json');
-    // No open file keeps these in the dentry cache, so load them without blocking first.
+    // No open file keeps these paths in the dentry cache, so load them without blocking first.
     await Promise.all([identity, joinPath(folder, 'blobs')].map((path) => disk.exists(path)));
     if (this.isClosed) return;
     if (disk.identify(identity) === undefined) throw this.lose(identity);

@@ -52,7 +52,7 @@ export class StraySlots {
     this.begin(0);
     parts.slots.onRetired = ({ slot, bytes }) => {
       this.retiredBytes += bytes;
-      // Counting it twice could mask a lost entry.
+      // Counting the blob twice could mask a lost entry.
       if (this.range !== undefined && isNamed(this.range, slot)) this.range.namedBytes -= bytes;
     };
   }

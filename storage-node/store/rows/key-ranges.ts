@@ -20,7 +20,7 @@ export class KeyRanges<T extends KeyRange> {
     return this.byPartition.get(partition) ?? [];
   }
 
-  /** Replaces the ranges that it overlaps. */
+  /** Replaces the ranges that overlap the new range. */
   put(partition: string, range: T): void {
     const ranges = this.byPartition.get(partition) ?? [];
     const first = endedAt(ranges, range.from);
@@ -30,7 +30,7 @@ export class KeyRanges<T extends KeyRange> {
     this.byPartition.set(partition, ranges);
   }
 
-  /** Returns the range that it has dropped. */
+  /** Returns the dropped range. */
   dropAround(partition: string, key: string): T | undefined {
     const ranges = this.byPartition.get(partition);
     if (ranges === undefined) return undefined;

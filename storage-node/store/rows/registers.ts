@@ -161,7 +161,7 @@ export class RegisterChange implements Effect {
   private readonly step: Step;
   private readonly overtaken: RegisterChange | undefined;
   private settled = false;
-  /** Resolves when the change is durable and visible. Set when it is appended. */
+  /** Resolves when the change is durable and visible. Set when the change is appended. */
   done: Promise<void> | undefined;
 
   constructor(registers: Registers, named: NamedKey, step: Step) {

@@ -45,7 +45,7 @@ export class RowCache {
   set(key: string, state: RowState): void {
     const before = this.young.get(key);
     if (before !== undefined) this.youngBytes -= costOf(key, before);
-    // The older state must not reappear when this one is evicted.
+    // The older state must not reappear when the newer state is evicted.
     this.old.delete(key);
     if (costOf(key, state) > this.generationBytesMax / 8) this.young.delete(key);
     else this.add(key, state);

@@ -78,7 +78,7 @@ export class Rows {
   /** A store that is being refilled does not know which version it replaces. */
   accept(write: RowWrite, isRefilling = false): Promise<AcceptOutcome> {
     const at = named(write.key);
-    // Before any await, so that the other replicas in this thread can share the result.
+    // Built before any await, so that the other replicas in this thread can share the result.
     const fields = recordOf(write);
     const accept = () => this.acceptNow(at, { write, fields }, isRefilling);
     return this.decideWrite(at, accept, write.heldSinceUs);
@@ -92,7 +92,7 @@ export class Rows {
     const { fences } = this.options;
     const keysOf = () => {
       const keys = fences.addKeys(this.registers.keysOf(at), at.key.fence);
-      // The commit needs the aggregate, which is cheaper in this lookup than in a separate one.
+      // The commit needs the aggregate, which is cheaper in this lookup than in a separate lookup.
       if (keys.length > 0) keys.push(at.aggregate);
       return fences.addPurgeFenceKey(fences.addReferenceFenceKey(keys, heldSinceUs));
     };

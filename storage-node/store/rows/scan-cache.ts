@@ -1,6 +1,6 @@
 /**
- * What listings have read and would only pass again: runs of tombstones, and the way from one
- * common prefix to the first row of the next.
+ * Caches the ranges that listings have read and would only skip again: runs of tombstones, and the
+ * range from one common prefix to the first row of the next.
  *
  * Invariant: a cached range describes the committed rows. A change drops or corrects the ranges
  * around its row in the step that makes it visible, and a scan adds none that has changed since it
@@ -20,7 +20,10 @@ export interface Seek extends KeyRange, Readonly<Sums> {
   readonly row: Row;
 }
 
-/** One scan's access to the ranges of a partition key. What it reads is valid until an await. */
+/**
+ * One scan's access to the ranges of a partition key. The ranges that the scan reads are valid
+ * until an await.
+ */
 export interface CacheOfScan {
   /** The rows that have changed since the scan began. */
   readonly changed: readonly string[];
@@ -31,7 +34,7 @@ export interface CacheOfScan {
 }
 
 interface ChangedKey {
-  /** In the index. */
+  /** The row's key in the index. */
   readonly key: string;
   readonly sort: string;
 }
@@ -42,7 +45,7 @@ export const runRowsMax = 128;
 const loneRowsMin = 64;
 
 export class ScanCache {
-  /** For the runs, and as much for the seeks. */
+  /** The limit for the runs. The seeks have a limit of the same size. */
   private readonly bytesMax: number;
   private readonly runs = new KeyRanges<TombstoneRun>(() => 128);
   private readonly seeks = new KeyRanges<Seek>(
@@ -82,7 +85,7 @@ export class ScanCache {
     this.runs.dropAround(partition, key);
     const seek = this.seeks.dropAround(partition, key);
     if (seek === undefined || row?.meta === undefined || row.deleted || row.lost) return;
-    // It is not known how many of a range's tombstones precede another row than its last.
+    // It is not known how many of a range's tombstones precede any row other than its last.
     const until = `${key}\0`;
     if ((seek.rows === 0 || seek.until === until) && row.meta.length <= indexedMetaBytesMax)
       this.addSeek(partition, { ...seek, until, row: rowOf(sort, row, row.meta) });

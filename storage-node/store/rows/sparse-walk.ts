@@ -1,6 +1,6 @@
 /**
- * Plans a sparse scan as a series of index scans. Between them it passes what the cache has,
- * and seeks past a common prefix whose first live row it has found.
+ * Plans a sparse scan as a series of index scans. Between them it skips the cached ranges, and
+ * seeks past a common prefix whose first live row it has found.
  *
  * A position is the index key before which the walk stands, in either direction.
  */
@@ -74,7 +74,8 @@ export class SparseWalk implements RowFilter {
     do {
       const readUntil = this.position;
       stop = page.hasRoom ? this.passRuns() : this.end;
-      // Only now, since the run that was read may be joined with the first that was passed.
+      // Done only now, since the run that was read may be joined with the first run that was
+      // skipped.
       if (this.position !== readUntil) this.endRun(readUntil);
     } while (this.passSeek(page));
     const limit = this.entriesFor(page.limit - page.rows.length);
@@ -147,7 +148,10 @@ export class SparseWalk implements RowFilter {
     return true;
   }
 
-  /** Reads on where tombstones or small common prefixes came last, and otherwise little. */
+  /**
+   * Asks for many entries if the last step found tombstones or small common prefixes, and otherwise
+   * for few.
+   */
   private entriesFor(missingRows: number): number {
     const { entries, rows, tombstones } = this.step;
     // One extra row shows whether more follow.
@@ -159,7 +163,7 @@ export class SparseWalk implements RowFilter {
     return Math.min(1024, Math.max(entriesMin, promising, 4 * tombstones));
   }
 
-  /** Passes the runs that begin at the position. Returns where the next one begins, or the end. */
+  /** Skips the runs that begin at the position. Returns where the next run begins, or the end. */
   private passRuns(): string {
     if (this.omitted.rows === this.tombstonesMax) return this.end;
     const { isReverse } = this;

@@ -27,12 +27,17 @@ export interface CopyPair {
 }
 
 const pageWindows = 16;
-/** The peer may have more rows in the range. Beyond this it tells where it stopped. */
+/**
+ * The peer may have more rows in the range. Beyond this many windows, the peer reports where it
+ * stopped.
+ */
 const answerWindows = 1.5 * pageWindows;
 /** Precedes the next name in a position. */
 const positionMark = '0\0';
 
-/** The first position is empty. One that release 0.3 stored has no mark, and starts again. */
+/**
+ * The first position is empty. A position that release 0.3 stored has no mark, and starts again.
+ */
 export async function scanDifferences(
   site: BucketSite,
   pair: CopyPair,
@@ -81,7 +86,10 @@ export async function answerRange(
   return { differing: differing.join(''), digests: digests.join(''), next };
 }
 
-/** A copy fetches only higher revisions, so the home replaces other settings by raising its own. */
+/**
+ * A copy fetches only higher revisions, so the home replaces other settings by raising its own
+ * revision.
+ */
 async function repairSettings(site: BucketSite, { container, to }: CopyPair): Promise<void> {
   if (!isAtHome(container)) return;
   const { settings } = await site.link.call(to.region, true).report(bucketRef(container));

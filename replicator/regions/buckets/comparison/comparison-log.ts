@@ -17,7 +17,7 @@ const ComparisonEntry = Type.Object({
   ),
   /** A refill has left the bucket out, so the peer may lack anything. */
   owesRefill: Type.Optional(Type.Boolean()),
-  /** The peer has all names before `position`. It is void once `scope` has changed. */
+  /** The peer has all names before `position`. The cursor is void once `scope` has changed. */
   cursor: Type.Optional(
     Type.Object({
       scope: Type.String(),

@@ -1,11 +1,11 @@
 /**
  * Runs the comparisons of buckets with a peer.
  *
- * - `audit` is a page of the regular one. The feed's job stores its position, paces it, and sends
- *   the names that differ.
- * - `repair` sends them itself, and so proves that the peer has everything. It serves a refill,
- *   `pileus region verify`, and a copy that leaves. For the last two the peer also reads its data,
- *   because a row does not prove that the data is there.
+ * - `audit` is a page of the regular comparison. The feed's job stores its position, paces it, and
+ *   sends the names that differ.
+ * - `repair` sends those names itself, and so proves that the peer has everything. It serves a
+ *   refill, `pileus region verify`, and a copy that leaves. For the last two the peer also reads
+ *   its data, because a row does not prove that the data is there.
  *
  * A refill leaves out a bucket whose name another container has at the peer, so that only this
  * bucket waits. Its next audit is then a repair.
@@ -106,7 +106,7 @@ export class Comparisons {
 
   /**
    * On return the peer has answered `held` to everything that it seemed to lack. A name that fails
-   * holds up no other. `counted` receives the number of names that differed.
+   * holds up no other name. `counted` receives the number of names that differed.
    */
   async repair(pair: CopyPair, { signal, counted, readsData }: RepairOptions): Promise<void> {
     const { log, site } = this;
@@ -191,7 +191,7 @@ export class Comparisons {
     throw new Failure('busy', 'region-unverified', message);
   }
 
-  /** False if that could not be stored. */
+  /** False if the pending refill could not be stored. */
   private async oweRefill(pair: CopyPair, error: unknown): Promise<boolean> {
     await this.log.change(pair, { owesRefill: true, failure: { reason: reasonOf(error) } });
     return (await this.log.read(pair)).owesRefill === true;

@@ -45,7 +45,10 @@ type NameRows = [heads: StoredRow[], versions: StoredRow[], deletions: StoredRow
 /** In base64url, so 66 bits. */
 export const digestLength = 11;
 const windowRows = 1_000;
-/** The head of a name behind a delete marker is a tombstone, and they may be most of the table. */
+/**
+ * The head of a name behind a delete marker is a tombstone, and such tombstones may be most of the
+ * table.
+ */
 const skippedMax = 4 * windowRows;
 
 export const digestOf = (text: string): string =>
@@ -110,7 +113,7 @@ async function readWindow(
   return { names, next };
 }
 
-/** Those of what `readName` would return, from rows that have been read already. */
+/** The lines for what `readName` would return, from rows that have been read already. */
 function linesOf([[stored], versions, deletions]: NameRows): string[] {
   if (stored !== undefined && decodeRowVersion(stored) === undefined) {
     // The same as `lineOf`, at half the cost.

@@ -23,7 +23,7 @@ export function newCopy({ context }: BucketSite, { name, id }: Omit<Region, 'epo
   return { tag, region: name, regionId: id, isLeaving: false };
 }
 
-/** Fails if a region cannot take a copy. It changes nothing. */
+/** Fails if a region cannot take a copy. Nothing is changed. */
 export async function planCopies(
   site: BucketSite,
   { account, name }: ContainerName,
@@ -45,8 +45,9 @@ export async function planCopies(
 }
 
 /**
- * Has each region create its copy, which takes the name atomically. Returns the failures. After
- * one that `isCopyRefused`, the copy does not exist; after any other, its job tries again.
+ * Has each region create its copy, which takes the name atomically. Returns the failures. After a
+ * failure that matches `isCopyRefused`, the copy does not exist; after any other failure, the
+ * copy's job tries again.
  */
 export async function createCopies(
   { link }: BucketSite,

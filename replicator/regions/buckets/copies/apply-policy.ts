@@ -47,7 +47,7 @@ export async function applyPolicy(
   return await includeSegments(site, { container, policy });
 }
 
-/** Creates any container. One for segments gets the regions of its bucket by default. */
+/** Creates any container. A container for segments gets the regions of its bucket by default. */
 export async function createContainer(
   site: BucketSite,
   policies: RegionPolicies,
@@ -151,7 +151,7 @@ async function includeSegments(site: BucketSite, first: Change): Promise<Applied
   return { segments, isPartial };
 }
 
-/** Returns why it failed, or null. */
+/** Returns why the policy could not be applied, or null. */
 async function applyToSegments(
   site: BucketSite,
   { container, policy }: Change,

@@ -55,7 +55,7 @@ export class BucketProtection implements Required<Protection> {
   private readonly site: BucketSite;
   private readonly policies: RegionPolicies;
   private readonly index: UnderReplicatedIndex;
-  /** A one-time step. */
+  /** Runs once in a region. */
   readonly findFormerCopies: (signal?: AbortSignal) => Promise<void>;
 
   constructor(parts: FormerCopiesParts) {
@@ -65,7 +65,7 @@ export class BucketProtection implements Required<Protection> {
     this.findFormerCopies = (signal) => findFormerCopies(parts, signal);
   }
 
-  /** It reads one page of the index, and the rows of those buckets. */
+  /** Reads one page of the index, and the rows of those buckets. */
   async list(after: string, limit: number): Promise<UnderReplicatedPage> {
     if ((await this.index.count()) === 0) return { total: 0, resources: [] };
     const progress = await this.site.replication.progress();
@@ -130,7 +130,7 @@ export class BucketProtection implements Required<Protection> {
     if (progress !== undefined) await this.finishFills(progress);
   }
 
-  /** Records which new copies are complete. It reads no row, because the follower has them all. */
+  /** Records which new copies are complete. No row is read, because the follower has all rows. */
   private async finishFills(progress: FeedProgress): Promise<void> {
     const { site } = this;
     const filled = (container: Container) => {
@@ -245,7 +245,7 @@ export class BucketProtection implements Required<Protection> {
     };
   }
 
-  /** Undefined if this region can restore it, or is about to become its home. */
+  /** Undefined if this region can restore the copy, or is about to become the bucket's home. */
   private whyNotRestored(container: Container, isSegments: boolean): string | undefined {
     const { site } = this;
     if (isSegments || isAtHome(container)) return undefined;

@@ -1,7 +1,7 @@
 /**
  * Finds the buckets that lost a copy under release 0.3, which kept no record of it. This runs once
- * in a region. A bucket that `policy apply` gave its regions, and that was left with one, cannot be
- * told from any other.
+ * in a region. A bucket that `policy apply` gave its regions, and that was left with one region,
+ * cannot be told from any other bucket.
  */
 import { Failure } from '#common';
 import {
@@ -74,7 +74,8 @@ async function recordMissing(
   if (regions !== undefined && (regions.missing !== undefined || isBeingCreated(regions))) return;
   const policy = broken.find(({ name }) => name === (regions ?? container).policy);
   const present = regionNamesOf(site, container);
-  // A bucket that has not changed since the removal gave up its copies before it, on purpose.
+  // A bucket that has not changed since the removal gave up its copies before the removal, on
+  // purpose.
   const missing = (policy?.missing ?? []).filter(
     (region) =>
       !present.includes(region) &&

@@ -1,8 +1,8 @@
 /**
  * The copies that a bucket asked for and lacks, and the index of such buckets.
  *
- * The container's row is the truth. An entry of the index only says where to look, so a stale one
- * is harmless, and the bucket's upkeep adds one that a crash prevented.
+ * The container's row is authoritative. An entry of the index only says where to look, so a stale
+ * entry is harmless, and the bucket's upkeep adds an entry that a crash prevented.
  */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -17,7 +17,7 @@ import type { BucketSite } from '../bucket-calls.ts';
 import { isLost } from '../bucket-settings.ts';
 
 const Note = Type.Object({
-  /** A container of the same account that has segments or archived versions in this one. */
+  /** A container of the same account that has segments or archived versions in this container. */
   segmentsOf: Type.Optional(Type.String()),
   /** Why the last attempt to add the copies failed. */
   error: Type.Optional(Type.String()),
@@ -115,7 +115,7 @@ export class UnderReplicatedIndex {
       await this.records.update({ ...indexKey, name: pathOf(named) }, () => undefined);
   }
 
-  /** Adds a bucket that lacks a copy. It stays until the new copy is complete. */
+  /** Adds a bucket that lacks a copy. The entry stays until the new copy is complete. */
   async addIfMissing(container: Container): Promise<void> {
     if (missingOf(this.site, container).length > 0) await this.note(container, (note) => note);
   }

@@ -73,7 +73,8 @@ export async function searchManifests(
 
 /**
  * Lists the containers that a shipped manifest names and that lack one of the bucket's regions.
- * They get no copy by this alone, because whoever may write a manifest can name any container.
+ * Being listed does not give them a copy, because whoever may write a manifest can name any
+ * container.
  */
 export async function noteSegments(
   site: BucketSite,

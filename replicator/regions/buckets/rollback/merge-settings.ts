@@ -24,7 +24,7 @@ type ChangeTimes = Readonly<Record<string, number>>;
 export const copiesKey = 'copies';
 /** The key of the last time that the bucket was given a policy. */
 export const policyKey = 'policy';
-/** For metadata and system fields each. */
+/** The limit applies separately to metadata and to system fields. */
 const changesMax = 32;
 
 export function changedKeys(

@@ -1,6 +1,7 @@
 /**
- * A region that was rolled back has objects whose deletion the others no longer remember. They look
- * like writes that it has not sent yet, and must be told apart without comparing two clocks.
+ * A region that was rolled back has objects whose deletion the others no longer remember. Those
+ * objects look like writes that the region has not sent yet, and must be told apart without
+ * comparing two clocks.
  *
  * With its floor, each copy stores until when it had received each other copy's writes, by that
  * copy's clock. If it once had a write, and has neither the version nor a record of its deletion,
@@ -32,12 +33,12 @@ export function hasReceived(regions: BucketRegions, stamp: Stamp): boolean {
   if (origin === self) return true;
   if (receivedUs === undefined) return false;
   const untilUs = receivedUs[origin];
-  // The other copies had forwarded the writes of one that was gone by then.
+  // The other copies had forwarded the writes of a copy that was gone by then.
   if (untilUs === undefined) return copyOf(regions, origin) === undefined;
   return writtenUs(stamp) < untilUs;
 }
 
-/** A complete copy got all that the container had when it became the bucket. */
+/** A complete copy got everything that the container had when it became the bucket. */
 const predatesCopies = ({ convertedUs = 0, filling = [], self }: BucketRegions, stamp: Stamp) =>
   stamp.origin === '' && stamp.timeUs < convertedUs && !filling.includes(self);
 
@@ -80,7 +81,7 @@ export async function isPurgedElsewhere(
 
 /**
  * Deletes a version that is inferred to have been deleted. A clock that went back with the snapshot
- * can make a new write look old, so `mergeOffer` keeps one that may be new as a conflict.
+ * can make a new write look old, so `mergeOffer` keeps a version that may be new as a conflict.
  */
 export async function dropVersion(
   { context, link }: BucketSite,

@@ -2,10 +2,10 @@
  * The first step of a copy after its region was rolled back. The comparisons then refill it.
  *
  * 1. Ask each peer for its settings, and for the copies that have ended.
- * 2. If the bucket was deleted or this copy has left, delete what it had then.
+ * 2. If the bucket was deleted or this copy has left, delete what the copy had then.
  * 3. Otherwise take the peers' settings. The home merges them with its own.
  * 4. Once the home has heard all peers, it starts a new term, so that no revision which it has lost
- *    outranks the merged settings. Until then it serves no settings and decides nothing.
+ *    outranks the merged settings. Until then the home serves no settings and decides nothing.
  */
 import { inParallel } from '#common';
 import { type Container, containerNameOf, isAtHome } from '#objects';
@@ -43,7 +43,10 @@ type Report = Pick<CopyReport, 'settings' | 'ended'>;
 
 const inFlightMax = 32;
 
-/** Returns the container as it is then. It stays unrecovered while a needed peer is unreachable. */
+/**
+ * Returns the container as it is then. The copy stays unrecovered while a needed peer is
+ * unreachable.
+ */
 export async function recoverCopy(
   site: BucketSite,
   known: Container,
@@ -91,7 +94,7 @@ async function recover(site: BucketSite, initial: Container, signal: AbortSignal
 
 /**
  * A copy that has ended, and that the home still wants, left under a policy that the home has lost.
- * That policy returns. If the home was given one since, the region gets a new copy instead.
+ * That policy returns. If the home was given a policy since, the region gets a new copy instead.
  */
 function nextTerm(
   site: BucketSite,
@@ -107,7 +110,7 @@ function nextTerm(
   const isLater = last !== undefined && nowUs - last.ageUs > (regions.changedUs?.[policyKey] ?? 0);
   const policy = (isLater ? last.policy : undefined) ?? regions.policy;
   const kept = regions.copies.filter(({ tag }) => stays(tag));
-  // A home that starts empty queries its peers until they have sent everything, like a new one.
+  // A home that starts empty queries its peers until they have sent everything, like a new home.
   const awaited =
     regions.epoch === regainedEpoch ? peersOf(regions).map(({ tag }) => tag) : regions.awaited;
   const renewed = (policy === regions.policy ? wanted : [])

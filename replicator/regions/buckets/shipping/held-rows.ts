@@ -44,7 +44,10 @@ const conflictRef = ({ container, name }: ObjectRef, id: string) => ({
   sort: `${conflictPrefix(container)}${name}\0${id}`,
 });
 
-/** Saves the loser before it is replaced. Its blobs are copied, since a client may delete it. */
+/**
+ * Saves the losing version before it is replaced. Its blobs are copied, since a client may delete
+ * that version.
+ */
 export async function keepConflict(
   context: ObjectContext,
   ref: ObjectRef,
@@ -119,7 +122,7 @@ export async function restoreConflict(
   );
 }
 
-/** Garbage collection then frees their blobs. */
+/** Garbage collection then frees the blobs of the expired rows. */
 export async function expireHeldRows(
   { tables, clock }: ObjectContext,
   signal: AbortSignal,

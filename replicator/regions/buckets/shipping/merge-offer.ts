@@ -62,9 +62,12 @@ import { type ReceivedBytes, receiveBytes, receiveFields } from './receive-conte
 
 /** After a rollback, a winner may seem to follow a version that it has not seen. */
 export interface RollbackRules {
-  /** Own writes after this time may have the stamp of a lost write, or a lower one. */
+  /** This region's writes after this time may have the stamp of a lost write, or a lower stamp. */
   readonly wentBackToUs?: number;
-  /** A home that has lost a lock may have deleted the version before it noticed. */
+  /**
+   * Keeps a locked version as a conflict if a deletion wins over it. A home that has lost the lock
+   * in a rollback may have deleted the version before it noticed the rollback.
+   */
   readonly keepsLocked?: boolean;
 }
 
@@ -156,7 +159,9 @@ async function plan(
   return { next: { info, version, ...bytes } };
 }
 
-/** Both have the write. An update with a lower stamp may still have changed other registers. */
+/**
+ * Both regions have the write. An update with a lower stamp may still have changed other registers.
+ */
 async function planRevision(
   context: ObjectContext,
   merging: MergeRequest,
@@ -186,7 +191,8 @@ function breaksLock(
 
 /**
  * A home that was rolled back, or whose clock is wrong, may delete a version under compliance
- * retention or shorten that. The version is then written again, so that it returns to all regions.
+ * retention or shorten the retention. The version is then written again, so that it returns to all
+ * regions.
  */
 function outrank(
   context: ObjectContext,
@@ -203,7 +209,10 @@ function outrank(
   return { revised: withStamp(withActiveExpiry(present), stamp) };
 }
 
-/** The region that took the write keeps the loser. All do if that region has no copy any more. */
+/**
+ * The region that took the write keeps the loser. All regions keep it if that region has no copy
+ * any more.
+ */
 async function keepLoser(
   context: ObjectContext,
   { container, wentBackToUs = Number.POSITIVE_INFINITY, keepsLocked = false }: MergeRequest,
@@ -276,7 +285,8 @@ async function mergeVersioned(
     });
     return change && { answer: withdrawal ? { deleted: encodeStamp(withdrawal) } : 'held', change };
   });
-  // Also if the update was there already: an earlier merge may have ended before this step.
+  // This runs even if the update was there already: an earlier merge may have ended before this
+  // step.
   if (verdict === 'held' && !offer.isDeleted && decodeStamp(offer.stamp).revisedUs > 0)
     await withdrawMarkers(context, target, offer.versionId);
   return verdict;

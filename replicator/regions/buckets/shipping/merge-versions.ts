@@ -21,7 +21,10 @@ import {
 
 export type MergeTarget = ObjectRef & CurrentContainer;
 
-/** Every region notes the expiry of an object, since any other may be lost before it is due. */
+/**
+ * Every region notes the expiry of an object, since any other region may be lost before the expiry
+ * is due.
+ */
 export async function notingExpiry<T>(
   context: ObjectContext,
   { container, name }: ObjectRef,

@@ -16,12 +16,12 @@ import {
 } from '#objects/for-replicator';
 
 export interface StampedVersion extends Deletion {
-  /** Absent for a deletion. Only the head's has its inline body. */
+  /** Absent for a deletion. Only the head's row has its inline body. */
   readonly row?: VersionRow;
 }
 
 export interface NameState {
-  /** Newest version first, then deletions, so that a peer never shows an old one as current. */
+  /** Newest version first, then deletions, so that a peer never shows an old version as current. */
   readonly held: readonly StampedVersion[];
   /** Swift has made an older version current, or none, before the bucket had copies. */
   readonly isIrregular: boolean;

@@ -42,7 +42,8 @@ export async function purgeDeletions(
   const { tables, clock } = site.context;
   const regions = getRegions(container);
   const [{ link }, peers] = [site, peersOf(regions)];
-  // Not left for the next hour: a restored copy needs its floor before a peer is restored too.
+  // This is not postponed to the next hour: a restored copy needs its floor before a peer is
+  // restored too.
   if (link.isStale() || !peers.every(({ region }) => link.isReachable(region)))
     throw deferredFailure('A region is unreachable or is being refilled');
   const progress = await site.replication.progress();

@@ -25,7 +25,7 @@ export interface OutgoingContent {
 /** In flight to one peer: 240 MiB/s at a round trip of 100 ms. */
 const windowBytes = 24 * 1024 * 1024;
 const piecesInFlightMax = 6;
-/** Their IDs must fit into one row. */
+/** The IDs of all pieces must fit into one row. */
 const piecesMax = 160_000;
 /** The row's entries are longer if a blob is compressed. */
 const compressedPiecesMax = 135_000;
@@ -103,7 +103,7 @@ export class ContentSender {
     );
   }
 
-  /** A bucket queues at most one window for the link, so buckets take turns. */
+  /** A bucket queues at most one window for the link, so buckets share the link fairly. */
   private withRange<T>(
     { container, region, row, signal }: OutgoingContent,
     { offset, length }: { readonly offset: number; readonly length: number },

@@ -33,9 +33,12 @@ import { ContentSender, metaOf } from './send-content.ts';
 
 export interface Shipment extends ObjectRef {
   readonly to: RegionCopy;
-  /** A client waits for it. */
+  /** A client waits for this shipment. */
   readonly isForced?: boolean;
-  /** Also offers what the peer wrote or has confirmed, because it may have lost that. */
+  /**
+   * Also offers what the peer wrote or has confirmed, because the peer may have lost those
+   * versions.
+   */
   readonly offersAll?: boolean;
   /** The peer must take the bytes from this region, even if it can reach their origin. */
   readonly isRepair?: boolean;
@@ -44,7 +47,7 @@ export interface Shipment extends ObjectRef {
   readonly signal?: AbortSignal;
 }
 
-/** The peer is unlikely to have a younger write, so a small one is sent without a query. */
+/** The peer is unlikely to have a younger write, so a small object is sent without a query. */
 const recentUs = 10_000_000;
 export const urgentBytesMax = 65_536;
 const versionsInFlightMax = 16;
@@ -61,7 +64,9 @@ export class Shipper {
   readonly content: ContentSender;
   private readonly site: BucketSite;
   private readonly batches: OfferBatches;
-  /** What peers have confirmed, so that a name's old versions are not offered with each new one. */
+  /**
+   * What peers have confirmed, so that a name's old versions are not offered with each new version.
+   */
   private readonly known = new LRUCache<string, true>(upToEntries(knownMax));
 
   constructor(site: BucketSite) {
