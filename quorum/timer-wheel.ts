@@ -76,8 +76,8 @@ class Wheel {
     () => new ListNode(),
   );
   private at = 0;
-  private turnedMs = 0;
-  private turning = false;
+  private advancedMs = 0;
+  private isRunning = false;
 
   constructor(clock: Clock, tickMs: number) {
     this.clock = clock;
@@ -89,23 +89,23 @@ class Wheel {
     const entry = new Deadline(Math.floor((ticks - 1) / slotCount), expire);
     const head = this.slots[(this.at + ticks) % slotCount];
     if (head !== undefined) entry.insertBefore(head);
-    if (!this.turning) this.start();
+    if (!this.isRunning) this.start();
     return entry;
   }
 
   private start(): void {
-    this.turning = true;
-    this.turnedMs = this.clock.monotonicMs();
-    this.clock.after(this.tickMs, this.turn);
+    this.isRunning = true;
+    this.advancedMs = this.clock.monotonicMs();
+    this.clock.after(this.tickMs, this.advance);
   }
 
-  private readonly turn = (): void => {
+  private readonly advance = (): void => {
     const nowMs = this.clock.monotonicMs();
-    const ticks = Math.min(lateTicksMax, Math.round((nowMs - this.turnedMs) / this.tickMs));
-    this.turnedMs = nowMs;
+    const ticks = Math.min(lateTicksMax, Math.round((nowMs - this.advancedMs) / this.tickMs));
+    this.advancedMs = nowMs;
     for (let tick = 0; tick < ticks; tick++) this.tick();
-    this.turning = this.slots.some((head) => head.linked);
-    if (this.turning) this.clock.after(this.tickMs, this.turn);
+    this.isRunning = this.slots.some((head) => head.linked);
+    if (this.isRunning) this.clock.after(this.tickMs, this.advance);
   };
 
   private tick(): void {

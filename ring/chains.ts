@@ -1,6 +1,6 @@
 /**
- * Balances what direct moves could not: replicas move along a chain of devices, from one above its
- * quota to one below. This is Dinic's maximum flow algorithm. Each round:
+ * Balances what direct moves could not: replicas move along a chain of devices, from a device above
+ * its quota to a device below its quota. This is Dinic's maximum flow algorithm. Each round:
  *
  * 1. searches breadth first from the overfull devices to the nearest underfull ones;
  * 2. searches depth first along the shortest chains, visiting each slot once.

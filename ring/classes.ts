@@ -42,7 +42,10 @@ const tiersOf = ({
   ({ id }) => driveOf(id),
 ];
 
-/** Those that survive the same loss as all devices. None, unless there are disks of both. */
+/**
+ * The classes whose devices alone survive the same loss as all devices together. Empty unless there
+ * are disks of both classes.
+ */
 export function dispersedClasses({ devices, width, ...options }: ClassCase): DiskClass[] {
   const all = devices.filter(({ weight }) => weight > 0);
   if (!diskClasses.every((name) => all.some((one) => classOf(one) === name))) return [];

@@ -15,9 +15,9 @@ import type { RingSpec } from './spec.ts';
 import { splitByWeight } from './targets.ts';
 
 export interface ClusterRingOptions {
-  /** With exactly two machines: the one (`machineOf`) with a majority of every partition. */
+  /** With exactly two machines: the machine (`machineOf`) with a majority of every partition. */
   readonly majorityOn?: string | undefined;
-  /** Equal for the devices of one drive. It matters where a machine has several replicas. */
+  /** Equal for the devices of one drive. The drive matters where a machine has several replicas. */
   readonly driveOf?: ((id: number) => number) | undefined;
 }
 
@@ -132,7 +132,7 @@ function weightedByShares(
 const isShared = (drives: readonly Machine[]): boolean =>
   drives.length > 1 && drives.some(({ length }) => length > 1);
 
-/** By weight, but with as few replicas in one group as possible. */
+/** Splits by weight, but with as few replicas in one group as possible. */
 function splitOver(groups: readonly Machine[], replicas: number): Map<Machine, number> {
   if (groups.length === 1) return new Map(groups.map((group) => [group, replicas]));
   const limit = machineLimit(groups, replicas);

@@ -1,4 +1,7 @@
-/** Gives entries of a change's target to other devices, when theirs turn out to have no room. */
+/**
+ * Gives entries of a change's target to other devices, when the planned devices prove to have no
+ * room.
+ */
 import { assert } from '#common';
 import type { RingDevice } from './device.ts';
 import { largestGroup, machineOf } from './machines.ts';
@@ -8,7 +11,7 @@ import { type DeviceSpace, Relief } from './relief.ts';
 /** A device's place in a partition. */
 export interface Entry {
   readonly partition: number;
-  /** Of the fragment table; undefined for the replicas. */
+  /** The width of the fragment table; undefined for the replicas. */
   readonly width?: number | undefined;
   readonly device: number;
 }
@@ -38,7 +41,7 @@ export function arrivalsAt(current: Ring, target: Ring, device: number): Entry[]
   return entries;
 }
 
-/** Each entry goes to the emptiest device that may have it. Undefined if none can. */
+/** Each entry goes to the emptiest device that may hold it. Undefined if no device can. */
 export function withDetours(
   target: Ring,
   entries: readonly Entry[],
@@ -91,7 +94,7 @@ const tiersOf = (driveOf: DetourOptions['driveOf']): ((one: RingDevice) => numbe
   ({ id }) => driveOf(id),
 ];
 
-/** A domain may grow to the size of the one that shrinks, but never to a majority. */
+/** A domain may grow to the size of the domain that shrinks, but never to a majority. */
 function keepsDispersion(
   owners: readonly RingDevice[],
   { from, to }: { readonly from: RingDevice; readonly to: RingDevice },

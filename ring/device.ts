@@ -18,7 +18,9 @@ export interface RingDevice {
   readonly replicationIp: string;
   readonly replicationPort: number;
   readonly meta: string;
-  /** As of the last ring change. Absent until a ring of an earlier release gets a plan. */
+  /**
+   * The class as of the last ring change. Absent until a ring of an earlier release gets a plan.
+   */
   readonly detectedClass?: DiskClass | undefined;
   /** The operator's correction. */
   readonly chosenClass?: DiskClass | undefined;

@@ -1,11 +1,11 @@
 /**
  * Places the fragments of a code that has no table. The result depends only on the ring's devices,
- * and must never change, since stored fragments are where it says.
+ * and must never change, since stored fragments are where the formula says.
  *
  * Each fragment uses weighted rendezvous hashing (Schindelhauer and Schomaker, "Weighted
  * distributed hash tables", SPAA '05) among the devices whose region, then zone, then node has the
- * fewest fragments so far. With three or more machines, one that has a third of the fragments comes
- * last.
+ * fewest fragments so far. With three or more machines, a machine that has a third of the fragments
+ * comes last.
  */
 import type { RingDevice } from './device.ts';
 import { machineOf, redundantDomainsMin } from './machines.ts';

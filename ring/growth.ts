@@ -19,7 +19,7 @@ import { rebalanceTable, widthsOf, withFirstTables, withTables } from './tables.
 export interface Growth {
   /** The widths of the erasure codes in use. */
   readonly widths: readonly number[];
-  /** Without it, no device changes its class, and no further class is used. */
+  /** Without a survey, no device changes its class, and no further class is used. */
   readonly classes?: ClassSurvey | undefined;
 }
 
@@ -27,13 +27,13 @@ export interface Growth {
 const entriesMin = 100;
 /** A table then takes 128 KiB for each row. */
 const doubledPowerMax = 16;
-/** A device with less of the mean weight is no reason for a larger ring. */
+/** A device with less than this share of the mean weight is no reason for a larger ring. */
 const weightShareMin = 0.25;
 
 export interface GrowthCase extends ClusterRingOptions {
   readonly spec: RingSpec;
   readonly old: Ring;
-  /** Without it, the ring gets no further table or partition. */
+  /** If absent, the ring gets no further table or partition. */
   readonly growth?: Growth | undefined;
 }
 
@@ -94,7 +94,7 @@ export function alignedWith(ring: Ring, other: Ring): Ring {
   return other.classes === undefined ? larger : withBulkPartitions(larger);
 }
 
-/** Whether it has what release 0.6 would ignore or misread. */
+/** Whether the ring has anything that release 0.6 would ignore or misread. */
 export const isGrown = ({ tables, doublings, classes }: Ring): boolean =>
   tables.length + doublings > 0 || classes !== undefined;
 

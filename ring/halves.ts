@@ -6,7 +6,10 @@ type Rows = readonly Uint16Array[];
 
 const known = new WeakMap<Ring, Readonly<Record<DiskClass, Ring>>>();
 
-/** By the class that each is meant for. Without bulk partitions, both are the ring itself. */
+/**
+ * The two halves, by the class of disks that each is meant for. Without bulk partitions, both are
+ * the ring itself.
+ */
 export function halvesOf(ring: Ring): Readonly<Record<DiskClass, Ring>> {
   if (ring.classes === undefined) return { ssd: ring, hdd: ring };
   const count = 2 ** ring.partPower;
@@ -25,7 +28,10 @@ export function halvesOf(ring: Ring): Readonly<Record<DiskClass, Ring>> {
 export const joinedRows = (ordinary: Rows, bulk: Rows): Uint16Array[] =>
   ordinary.map((row, at) => Uint16Array.from([...row, ...(bulk[at] ?? [])]));
 
-/** Their hashes were those of the last partition, so they get its devices and nothing moves. */
+/**
+ * The hashes of the bulk partitions belonged to the last partition, so the bulk partitions get its
+ * devices and nothing moves.
+ */
 export function withBulkPartitions(ring: Ring): Ring {
   if (ring.classes !== undefined) return ring;
   const count = ring.partitionCount;

@@ -1,6 +1,6 @@
 /**
- * The hashes of each partition. Bulk partitions follow the ordinary ones, and share the last 2^16
- * hashes, so a higher partition always has higher hashes.
+ * The hashes of each partition. Bulk partitions follow the ordinary partitions, and share the last
+ * 2^16 hashes, so a higher partition always has higher hashes.
  */
 import type { DiskClass } from './device.ts';
 
@@ -12,7 +12,7 @@ export interface Partitioning {
 
 export const bulkBits = 16;
 export const firstBulkHash = 2 ** 32 - 2 ** bulkBits;
-/** With more, the last ordinary partition would have no hash. */
+/** With a higher power, the last ordinary partition would have no hash. */
 export const bulkPartPowerMax = bulkBits - 1;
 
 export const bulkHashOf = (hash: number): number =>

@@ -2,7 +2,8 @@
  * Fills a new ring so that every device and domain meets its quota exactly.
  *
  * Partitions are assigned one by one, from the root down. A domain that needs `c` more replicas
- * from the `m` remaining partitions gets n = floor(c / m) or ceil(c / m) of this one.
+ * from the `m` remaining partitions gets n = floor(c / m) or ceil(c / m) replicas of the current
+ * partition.
  *
  * Either way, (c - n) / (m - 1) stays between the floor and the ceiling of c / m, so every choice
  * can be completed and may be random. No device gets two replicas of a partition, because its c / m

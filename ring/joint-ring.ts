@@ -50,7 +50,9 @@ export class JointRing implements RingView {
     return this.after.partitionCount;
   }
 
-  /** Fragments are written to their next primaries, and the former ones keep what they have. */
+  /**
+   * Fragments are written to their next primaries, and the former primaries keep what they have.
+   */
   get tables(): Ring['tables'] {
     return this.after.tables;
   }

@@ -47,7 +47,10 @@ export function disperse(board: RebalanceState): void {
   });
 }
 
-/** The row to move: the most crowded one, and among those the one on the fullest device. */
+/**
+ * The row to move: the most crowded row, and among equally crowded rows the one on the fullest
+ * device.
+ */
 function mostCrowded(board: RebalanceState, partition: number): number {
   let best = -1;
   let bestCrowding = 0;

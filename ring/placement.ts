@@ -14,7 +14,7 @@ import { deviceIdMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
 export interface FragmentTable {
   /** Row i has the primary of fragment i in each partition. */
   readonly rows: readonly Uint16Array[];
-  /** The devices that it may use. By default, all. */
+  /** The devices that the table may use. By default, all devices. */
   readonly devices?: readonly number[] | undefined;
 }
 
@@ -36,7 +36,10 @@ export const tableOf = (
   width: number,
 ): FragmentTable | undefined => ring.tables?.find(({ rows }) => rows.length === width);
 
-/** The partition from which this one was split. Whatever is computed from a number uses this. */
+/**
+ * The partition from which this partition was split. Everything that is computed from a partition's
+ * number uses this number.
+ */
 export const firstPartitionOf = (ring: Pick<RingParts, 'doublings'>, partition: number): number =>
   partition >>> (ring.doublings ?? 0);
 
@@ -133,7 +136,7 @@ export class Ring {
     }
   }
 
-  /** Visits the slots in the order in which handoffs are sought: its own half first. */
+  /** Visits the slots in the order in which handoffs are sought: the partition's own half first. */
   private *walk(partition: number): Generator<RingDevice, void, undefined> {
     const half = 2 ** this.partPower;
     const own = partition < half ? 0 : half;

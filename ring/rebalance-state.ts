@@ -112,7 +112,8 @@ export class RebalanceState {
 
   /**
    * Counts the device's domains that exceed their ceiling for the selected partition. A drained
-   * device ranks highest, because only one replica can move and it must be this one.
+   * device ranks highest, because only one replica can move and it must be the drained device's
+   * replica.
    */
   crowding(device: number): number {
     let crowded = this.tree.weight[this.leafOf(device)] === 0 ? depthMax : 0;
@@ -190,7 +191,7 @@ export class RebalanceState {
     }
     let child = greedy ? this.neediest(start, end) : this.draw(start, end, demand);
     if (child < 0) return -1;
-    // The chosen subtree may have no eligible leaf, so its siblings are tried in turn.
+    // The chosen subtree may have no eligible leaf, so its siblings are tried one at a time.
     for (let tries = start; tries < end; tries++) {
       if (this.openDemand(child, demand) > 0) {
         const leaf = this.seekBelow(child, demand, from, greedy);

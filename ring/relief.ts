@@ -16,8 +16,9 @@ export interface Candidate {
 const entryMargin = 2;
 
 /**
- * The share of its data that a device must give up to accept writes again: twice that from which
- * its log files are compacted. A small one must also make up for what rows took of its reserve.
+ * The share of its data that a device must give up to accept writes again: twice the dead share at
+ * which its log files are compacted. A small device must also make up for what rows took of its
+ * reserve.
  */
 function shareToFree({ usedBytes, freeBytes }: DeviceSpace): number {
   const wantedBytes = Math.min(Math.max(usedBytes / 50, 8 * 2 ** 20), usedBytes / 12);
@@ -44,7 +45,10 @@ export class Relief {
     return Math.ceil(sumOf(rows.map(sumOfRow)));
   }
 
-  /** Up to `count` of them. Those that lack room wait for a later wave, which may have it. */
+  /**
+   * Chooses up to `count` candidates. Moves to devices without room wait for a later wave, when
+   * there may be room.
+   */
   choose<T extends Candidate>(candidates: readonly T[], count: number): T[] {
     const fullestOf = ({ moves }: T) =>
       moves.reduce((a, b) => (this.fullness(b.from) > this.fullness(a.from) ? b : a)).from;
@@ -63,7 +67,10 @@ export class Relief {
     return chosen;
   }
 
-  /** Assigns an entry to one of them. One that `hasData` for it needs no room. */
+  /**
+   * Assigns an entry to the emptiest of these devices. A device that `hasData` for the entry needs
+   * no room.
+   */
   takeEmptiest(ids: readonly number[], hasData: (id: number) => boolean): number | undefined {
     const fullnessWith = (id: number) => {
       const { usedBytes = 0, freeBytes = 0 } = this.space.get(id) ?? {};
@@ -87,13 +94,18 @@ export class Relief {
     return true;
   }
 
-  /** What leaves is released only after the wave, and so makes no room in it. */
+  /**
+   * Data that leaves a device is released only after the wave, and so makes no room during the
+   * wave.
+   */
   private hasRoom(id: number): boolean {
     const freeBytes = this.space.get(id)?.freeBytes ?? Number.POSITIVE_INFINITY;
     return freeBytes > ((this.arriving.get(id) ?? 0) + 1) * this.entryBytes * entryMargin;
   }
 
-  /** After the moves so far. Devices of unknown size take turns. */
+  /**
+   * The device's fullness after the moves so far. Devices of unknown size are chosen in rotation.
+   */
   private fullness(id: number): number {
     const left = this.leaving.get(id) ?? 0;
     const { usedBytes = 0, freeBytes = 0 } = this.space.get(id) ?? {};

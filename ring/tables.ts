@@ -70,7 +70,8 @@ function rebalanced(table: FragmentTable, old: Ring, target: Ring): FragmentTabl
   const machines = new Set(usable.map(machineOf)).size;
   const zones = new Set(usable.map(({ region, zone }) => `${region}/${zone}`)).size;
   const isRedundant = machines >= redundantDomainsMin;
-  // Machines have a limit of their own. An even split would also force fragments onto small ones.
+  // Machines have a limit of their own. An even split would also force fragments onto small
+  // machines.
   const overload = isRedundant && zones === machines ? 0 : spreadingOverload;
   const spec = { partPower, replicas: width, overload, minPartHours: 0, seed: width, devices };
   const before = new Ring({ partPower, devices: old.devices, rows: table.rows });
@@ -78,7 +79,10 @@ function rebalanced(table: FragmentTable, old: Ring, target: Ring): FragmentTabl
   return { ...table, rows: inFormerRows(table.rows, rows) };
 }
 
-/** For a code of which nothing is stored yet. The other tables and the replicas stay. */
+/**
+ * Balances the table of a code of which nothing is stored yet. The other tables and the replicas
+ * stay.
+ */
 export function withBalancedTable(ring: Ring, width: number): Ring {
   const others = ring.tables.filter(({ rows }) => rows.length !== width);
   return withTables(ring, [
@@ -87,7 +91,7 @@ export function withBalancedTable(ring: Ring, width: number): Ring {
   ]);
 }
 
-/** Unlike replicas, fragments differ, so a device that changes its row needs another one. */
+/** Unlike replicas, fragments differ, so a device that changes its row needs another fragment. */
 export function fragmentMovesAt(
   before: FragmentTable,
   after: FragmentTable,
@@ -131,7 +135,7 @@ function formulaTable(ring: Ring, width: number, devices: readonly RingDevice[])
   return { rows };
 }
 
-/** The same sets of devices, in which each one that stays has the fragment that it had. */
+/** The same sets of devices, in which each device that stays keeps its former fragment. */
 function inFormerRows(
   before: readonly Uint16Array[],
   after: readonly Uint16Array[],

@@ -83,7 +83,7 @@ function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Array): Fl
 
 /**
  * Replicas by domain if siblings share evenly, ignoring weights: the reference for dispersion. A
- * device holds at most one, and `round` is applied at each level.
+ * device holds at most one replica, and `round` is applied at each level.
  */
 export function evenSplit(
   tree: Tree,

@@ -90,7 +90,7 @@ function fillTree(
   return tree;
 }
 
-/** A domain without children gets an empty range, at the start of the next one's. */
+/** A domain without children gets an empty range, at the start of the next domain's range. */
 function linkChildren(tree: Tree): void {
   let next = tree.domains;
   const first = new Int32Array(tree.domains).fill(-1);

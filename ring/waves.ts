@@ -1,6 +1,7 @@
 /**
  * Splits a ring change into waves, each of which moves one replica of some partitions, and the
- * fragments of some. A wave does not depend on earlier ones, so a change can be paused or reversed.
+ * fragments of some. A wave does not depend on earlier waves, so a change can be paused or
+ * reversed.
  */
 
 import { assert, Failure } from '#common';
@@ -18,9 +19,9 @@ export interface WaveOptions {
    * devices need that to become writable.
    */
   readonly partitionsMax: number;
-  /** These leave first, because a wave waits for every device that stays. */
+  /** These devices leave first, because a wave waits for every device that stays. */
   readonly dead?: readonly number[];
-  /** By device. A move to one without room waits while any other move is left. */
+  /** By device. A move to a device without room waits while any other move is left. */
   readonly space?: ReadonlyMap<number, DeviceSpace> | undefined;
 }
 
@@ -42,7 +43,8 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
   const onlyFull = () => new Map([...(space ?? [])].filter(([, one]) => one.freeBytes === 0));
   const wave =
     assignments(current, target, options) ??
-    // Room is an estimate, so the devices themselves have to refuse. The full ones are asked last.
+    // Room is an estimate, so the devices themselves have to refuse. The full devices are asked
+    // last.
     (space && assignments(current, target, { ...options, space: onlyFull() })) ??
     (space && assignments(current, target, { ...options, space: undefined })) ??
     // The fragments of a code without a table are placed by weight and place alone.

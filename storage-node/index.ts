@@ -18,6 +18,6 @@ export { type TrackedDevice, trackDevice } from './slices/tracked-device.ts';
 export { type StoreOpenSpec, WorkerStores } from './slices/worker-stores.ts';
 export type { SpaceAccount } from './space/account.ts';
 export { openingBytes, regainSpace } from './space/regain-space.ts';
+export { BackgroundPacer, type ThreadTime } from './store/background-pacer.ts';
 export type { DeviceStore } from './store/device-store.ts';
 export { openDevice } from './store/open-device.ts';
-export { type ThreadTime, Turns } from './store/turns.ts';

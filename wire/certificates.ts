@@ -29,7 +29,9 @@ const caDays = 3650;
 const certificateDays = 825;
 const dayUs = 86_400_000_000;
 
-/** Loaded on demand: it has two hundred modules, and most processes issue no certificate. */
+/**
+ * Loaded on demand: the library has two hundred modules, and most processes issue no certificate.
+ */
 async function loadX509(): Promise<typeof import('@peculiar/x509')> {
   await import('reflect-metadata');
   return await import('@peculiar/x509');

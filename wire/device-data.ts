@@ -4,7 +4,10 @@ import type { Version } from './versions.ts';
 export interface RowKey {
   /** Matches `[a-z][a-z0-9-]{0,15}`. */
   readonly table: string;
-  /** Its rows share replicas and are listed together. At most 1,024 bytes of UTF-8. */
+  /**
+   * The rows of a partition key share replicas and are listed together. At most 1,024 bytes of
+   * UTF-8.
+   */
   readonly partition: string;
   /** Orders the rows of a partition key, by UTF-8 bytes. At most 2,048 bytes. */
   readonly sort: string;

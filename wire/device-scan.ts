@@ -63,7 +63,7 @@ export type DeviceScanRequest =
   | { readonly what: 'forget'; readonly rows: readonly PurgedRow[] }
   /** Ends the refill of a replaced device, which then serves reads. */
   | { readonly what: 'refilled' }
-  /** Clears `lacksFragments`. Only a device that reports it is sure to know this request. */
+  /** Clears `lacksFragments`. Only a device that reports that flag is sure to know this request. */
   | { readonly what: 'rebuilt' }
   /** Reads the change feed, and enables it if it is off. Fails during a refill. */
   | ({ readonly what: 'feed' } & FeedRequest)
@@ -111,7 +111,10 @@ export const purgedRowsMax = 1000;
 
 /** The purge fence, whose epoch is the timestamp of the newest purged tombstone. */
 export const purgeFenceScope = 'rows-forgotten';
-/** Only stores a number: a purge fence that every device has stored. It sorts right after that. */
+/**
+ * Only stores a number: a purge fence that every device has stored. This scope sorts right after
+ * `purgeFenceScope`.
+ */
 export const confirmedPurgeFenceScope = 'rows-forgotten-everywhere';
 
 export type Quarantined =

@@ -209,7 +209,7 @@ export function purgeContract(use: () => DeviceService): void {
     expect((await use().survey(everything)).partitions).toEqual([]);
     expect((await use().scanRows({ table, partition, hash, limit: 9 })).rows).toEqual([]);
     expect((await use().status()).rows).toBe(0);
-    // It was not a tombstone, so the same version may be written again.
+    // The row was not a tombstone, so the same version may be written again.
     expect(await use().acceptRow(writeOf('a', at(5)))).toMatchObject({ outcome: 'ok' });
   });
 

@@ -32,7 +32,7 @@ export const rowMetaBytesMax = 4 * 1024 * 1024;
 export const rowBodyBytesMax = 64 * 1024;
 export const blobBytesMax = 64 * 1024 * 1024;
 export const blobReadBytesMax = 1024 * 1024;
-/** For a device of this process. */
+/** The read limit for a device of this process. */
 export const localBlobReadBytesMax = 9 * blobReadBytesMax;
 /** A hard disk takes three times as long for a read of this size as for the seek before it. */
 export const longReadBytes = 4 * blobReadBytesMax;
@@ -80,7 +80,7 @@ export interface ScanPage {
   readonly more: boolean;
   /** The aggregate in this scan's snapshot. That of a sparse scan may have `noDigest`. */
   readonly aggregate: Aggregate;
-  /** Only of a sparse scan: the digest of the omitted tombstones, and their number as `rows`. */
+  /** Only in a sparse scan: the digest of the omitted tombstones, and their number as `rows`. */
   readonly omitted?: Aggregate;
 }
 
@@ -132,10 +132,13 @@ export interface DeviceStatus {
   readonly usedBytes: number;
   /** The part of `usedBytes` that compaction can reclaim. */
   readonly deadBytes: number;
-  /** Beside `usedBytes`. Absent for in-memory devices. */
+  /** The size of the index, which is not part of `usedBytes`. Absent for in-memory devices. */
   readonly indexBytes?: number;
   readonly ballastBytes?: number;
-  /** Differs after every change of the device's content, and after a restart. Absent likewise. */
+  /**
+   * Differs after every change of the device's content, and after a restart. Absent for in-memory
+   * devices.
+   */
   readonly changeMark?: number;
   readonly rows: number;
   readonly blobs: number;
@@ -144,9 +147,14 @@ export interface DeviceStatus {
   readonly healed?: number;
   /** The device has lost data. It accepts writes, but fails reads and prepares as `busy`. */
   readonly refilling?: boolean;
-  /** With `refilling`: it went back to an earlier state, and still has the data of that state. */
+  /**
+   * With `refilling`: the device was rolled back to an earlier state, and still has the data of
+   * that state.
+   */
   readonly rolledBack?: boolean;
-  /** It has been refilled, and no rebuild of its erasure-coded fragments has finished since. */
+  /**
+   * The device has been refilled, and no rebuild of its erasure-coded fragments has finished since.
+   */
   readonly lacksFragments?: boolean;
   /** A message for the operator, such as damage that the device has detected and repaired. */
   readonly notice?: string;
@@ -168,7 +176,10 @@ export interface DeviceService {
   readonly contact?: NodeContact | undefined;
   /** For a remote device: its node's recent throughput of streamed blobs, without idle time. */
   readonly uploadBytesPerMs?: number | undefined;
-  /** For a remote device: a count of its connections, so that failures of earlier ones expire. */
+  /**
+   * For a remote device: a count of its connections, so that failures of earlier connections
+   * expire.
+   */
   readonly connections?: number;
   /** For a remote device: set while its node is connected, and runs the writes of its rows. */
   readonly rowOwner?: RowOwnerService | undefined;

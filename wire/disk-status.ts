@@ -51,7 +51,7 @@ export interface DiskStatus {
   readonly drives: readonly Drive[];
 }
 
-/** What a hard disk gets beyond a limit, to spin up or to empty its cache. */
+/** The extra time that a hard disk gets beyond a limit, to spin up or to empty its cache. */
 export const spinUpMs = 13_000;
 
 /** Virtual drives report that they rotate, whatever is behind them. */

@@ -4,7 +4,10 @@ import type { LentBuffers } from '#common';
 /** Smaller payloads may share their memory with other data. */
 export const lentBytesMin = 65_536;
 
-/** Wraps `data` as a loan of `buffers`. Its memory must come from there, and be unshared. */
+/**
+ * Wraps `data` as a loan of `buffers`. The memory of `data` must come from `buffers`, and be
+ * unshared.
+ */
 export function lentView(data: Buffer, buffers: LentBuffers | undefined): Buffer {
   if (buffers === undefined || data.length < lentBytesMin) return data;
   return buffers.lendView(data);

@@ -13,7 +13,7 @@ import { lastingFingerprint } from './certificates.ts';
 import { nodeServerName, type TlsIdentity } from './tls.ts';
 
 export interface Trust {
-  /** The certificates of the cluster CA, PEM. It signs all others directly. */
+  /** The certificates of the cluster CA, PEM. The CA signs all other certificates directly. */
   readonly authority: string;
   readonly clock: Clock;
 }
@@ -49,7 +49,7 @@ export function isTrustedPeer(socket: TLSSocket, trust: Trust, serverName?: stri
   return issuers.some((ca) => isInDate(ca, trust.clock));
 }
 
-/** `tls.connect` to a server of the cluster. The socket of an untrusted one is destroyed. */
+/** `tls.connect` to a server of the cluster. The socket of an untrusted server is destroyed. */
 export function connectWithinCluster(
   options: ConnectionOptions,
   trust: Trust,

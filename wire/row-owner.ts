@@ -2,7 +2,7 @@
 import type { Row, RowWrite } from './device-data.ts';
 import type { Version } from './versions.ts';
 
-/** Its `version` is chosen by the writer, and is the attempt's ID. */
+/** An attempt's `version` is chosen by the writer, and is the attempt's ID. */
 export interface RowAttempt extends RowWrite {
   /** The writer has lost against another writer before, and will try again if it is refused. */
   readonly hasLost?: boolean;

@@ -5,7 +5,7 @@ export interface SparseScan {
   readonly prefix: string;
   /** Unless empty: the rows of a common prefix that follow its first live row are skipped. */
   readonly delimiter: string;
-  /** Up to this many tombstones are omitted. Later ones are returned. */
+  /** Up to this many tombstones are omitted. Later tombstones are returned. */
   readonly tombstonesMax: number;
 }
 

@@ -22,7 +22,9 @@ export interface SharedSecret {
 /** `plaintext` is for tests: it gives full access to any client. */
 export type Tls = TlsIdentity | SharedSecret | 'plaintext';
 
-/** Every node's certificate has this name, so that addresses can change without a new one. */
+/**
+ * Every node's certificate has this name, so that addresses can change without a new certificate.
+ */
 export const nodeServerName = 'node.pileus.internal';
 
 export const alpnFramed = 'pileus-wire/1';

@@ -44,7 +44,7 @@ export class ConnectionBalance {
   private readonly active = new Map<Connection, 'begun' | 'lasting' | 'ended'>();
   /** The bytes of each connection that have been counted as work. */
   private readonly counted = new WeakMap<Connection, number>();
-  private turn = 0;
+  private rotation = 0;
   private isLooking = false;
   private excess = 0;
 
@@ -61,7 +61,7 @@ export class ConnectionBalance {
     const { counts, weights, self } = this.parts;
     const own = Atomics.load(counts.active, self);
     const keeps = own < this.shareOf(sumOf(counts.active) + 1);
-    const worker = keeps ? self : leastLoaded(counts, weights, this.turn++);
+    const worker = keeps ? self : leastLoaded(counts, weights, this.rotation++);
     Atomics.add(counts.active, worker, 1);
     if (worker === self) this.look();
     return worker;
@@ -135,11 +135,11 @@ export class ConnectionBalance {
   }
 }
 
-/** `turn` rotates among equal workers. */
-function leastLoaded({ active }: ConnectionCounts, weights: Float32Array, turn: number) {
+/** `rotation` decides among equal workers. */
+function leastLoaded({ active }: ConnectionCounts, weights: Float32Array, rotation: number) {
   let [best, least] = [0, Number.POSITIVE_INFINITY];
   for (let step = 0; step < weights.length; step++) {
-    const worker = (turn + step) % weights.length;
+    const worker = (rotation + step) % weights.length;
     const load = (Atomics.load(active, worker) + 1) / (weights[worker] ?? 0);
     if (load < least) [best, least] = [worker, load];
   }

@@ -128,7 +128,7 @@ export class RowWriter {
 
   update(key: WriteKey, change: RowChange, options: UpdateOptions): Promise<UpdateOutcome> {
     return this.updates.within(nameOf(key), () =>
-      this.parts.core.epochs.within(() => this.updateInTurn(key, change, options)),
+      this.parts.core.epochs.within(() => this.updateSerially(key, change, options)),
     );
   }
 
@@ -142,7 +142,7 @@ export class RowWriter {
     return false;
   }
 
-  private async updateInTurn(
+  private async updateSerially(
     key: WriteKey,
     change: RowChange,
     options: UpdateOptions,

@@ -11,14 +11,14 @@ const disk: DiskStatus = {
   drives: [{ path: '/dev/sda', rotational: true }],
 };
 
-/** Returns the lengths of the reads. Each waits for `turn`. */
-export function onHardDisk(device: DeviceService, turn = async () => {}): number[] {
+/** Returns the lengths of the reads. Each waits for `seek`. */
+export function onHardDisk(device: DeviceService, seek = async () => {}): number[] {
   const [status, readBlob] = [device.status.bind(device), device.readBlob.bind(device)];
   const lengths: number[] = [];
   device.status = async () => ({ ...(await status()), disk });
   device.readBlob = async (key, offset, length) => {
     lengths.push(length);
-    await turn();
+    await seek();
     return readBlob(key, offset, length);
   };
   return lengths;

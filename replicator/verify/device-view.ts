@@ -155,7 +155,7 @@ export class DeviceView {
   /**
    * With hard disks a check probes many items at once, and each device reads one item at a time.
    */
-  inTurn<T>(device: number, place: Place, read: () => Promise<T>): Promise<T> {
+  queueRead<T>(device: number, place: Place, read: () => Promise<T>): Promise<T> {
     if (!this.hasHardDisks) return read();
     const queue = this.queues.getOrInsertComputed(device, () => new ReadQueue());
     return queue.within(place, read);

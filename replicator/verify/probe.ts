@@ -59,7 +59,7 @@ async function probePlace(parts: ProbeParts, { id, hash }: BlobKey): Promise<Blo
   const isSuspect = parts.depth === 'index' && pieces.some((one) => view.mayBeQuarantined(one.id));
   const probing = isSuspect ? { ...parts, depth: 'files' as const } : parts;
   const atHome = () =>
-    Promise.all(pieces.map((one) => askInTurn(probing, one.homes, { id: one.id, hash })));
+    Promise.all(pieces.map((one) => askOneByOne(probing, one.homes, { id: one.id, hash })));
   const first = await atHome();
   if (first.every((answer) => answer === 'good')) return intact;
   const good = new Set(pieces.filter((_, at) => first[at] === 'good').map((one) => one.id));
@@ -90,7 +90,7 @@ export async function probeRow(
   const answers = await Promise.all(
     view
       .primariesOf(key.hash)
-      .map((device) => view.inTurn(device, placeOfRows, () => read(device))),
+      .map((device) => view.queueRead(device, placeOfRows, () => read(device))),
   );
   if (!answers.includes('corrupt')) return { state: 'intact', isFound: answers.includes('good') };
   if (answers.includes('good')) return { state: 'degraded', isFound: true };
@@ -128,7 +128,7 @@ async function search(
   return found.includes(true);
 }
 
-async function askInTurn(parts: ProbeParts, devices: readonly number[], key: BlobKey) {
+async function askOneByOne(parts: ProbeParts, devices: readonly number[], key: BlobKey) {
   let worst: Answer = 'absent';
   for (const device of devices) {
     const answer = await askFor(parts, device, key);
@@ -156,5 +156,5 @@ async function askFor(parts: ProbeParts, device: number, key: BlobKey): Promise<
   };
   if (depth !== 'bytes') return readFrom(Math.max(0, length - 1), 1);
   const runBytes = view.hasHardDisks ? longReadBytes : blobReadBytesMax;
-  return view.inTurn(device, info, () => readFrom(0, runBytes));
+  return view.queueRead(device, info, () => readFrom(0, runBytes));
 }

@@ -84,13 +84,13 @@ export function openStore(
   });
   const { indexFolder } = settings.storage;
   const site = { threads: shared.threads, folder, spec, indexFolder, random };
-  return shared.disks.open(spec, ({ disk, watch, turns, account, isHardDisk }) =>
+  return shared.disks.open(spec, ({ disk, watch, backgroundPacer, account, isHardDisk }) =>
     openDevice({
       ...location,
       hasPeers: () => isReplicated(loadMap(folder)),
       settings: settings.storage,
       disk,
-      turns,
+      backgroundPacer,
       isHardDisk,
       account,
       // The other stores are in `stores/N`.

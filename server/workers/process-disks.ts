@@ -8,6 +8,7 @@ import { fileSystemOf } from '#membership/folder/mount-table';
 import { findMountOf } from '#membership/folder/mounts';
 import type { RingView } from '#ring';
 import {
+  BackgroundPacer,
   type DeviceStore,
   DiskCalls,
   DiskMonitor,
@@ -16,7 +17,6 @@ import {
   type StoreOpenSpec,
   sharedDiskWords,
   type ThreadTime,
-  Turns,
   watchedDisk,
   watchedStore,
 } from '#storage-node';
@@ -26,7 +26,7 @@ import type { ServerContext } from '../process/context.ts';
 export interface DiskAccess {
   readonly disk: Disk;
   readonly watch: DiskCalls['watch'];
-  readonly turns: Turns;
+  readonly backgroundPacer: BackgroundPacer;
   readonly account: SpaceAccount;
   readonly isHardDisk: () => boolean;
 }
@@ -54,7 +54,7 @@ export class ProcessDisks {
   private readonly context: Pick<ServerContext, 'settings' | 'log' | 'clock' | 'machine'>;
   private readonly table: SharedArrayBuffer;
   private readonly calls = new Map<number, DiskCalls>();
-  private readonly turns = new Map<DiskCalls, Turns>();
+  private readonly pacers = new Map<DiskCalls, BackgroundPacer>();
   private readonly threadTime: ThreadTime = {
     busyMs: () => this.context.machine.busyMs(),
     notBeforeMs: 0,
@@ -93,13 +93,13 @@ export class ProcessDisks {
     const calls = this.callsAt(await this.threads.call<number>(0, 'slot of disk', [device]));
     const disk = watchedDisk(this.context.machine.disk, calls);
     const name = deviceName(device);
-    const turns = this.turns.get(calls) ?? new Turns(this.threadTime);
-    this.turns.set(calls, turns);
+    const backgroundPacer = this.pacers.get(calls) ?? new BackgroundPacer(this.threadTime);
+    this.pacers.set(calls, backgroundPacer);
     const { account } = calls.shared;
     const isHardDisk = () => calls.shared.isHardDisk;
     try {
       return watchedStore(
-        await openStore({ disk, watch: calls.watch, turns, account, isHardDisk }),
+        await openStore({ disk, watch: calls.watch, backgroundPacer, account, isHardDisk }),
         {
           name,
           calls,

@@ -38,11 +38,11 @@ test('a long call is not a stall while the disk completes synced writes', async 
   expect([shared.waitedMs, shared.stalledMs]).toEqual([3000, 200]);
 });
 
-test('the end of a call wakes only the thread whose turn has come', () => {
+test('the end of a call wakes only the thread whose call may start', () => {
   const shared = new SharedDisk();
   shared.limitCalls(1);
-  for (const thread of [1, 2]) shared.requestTurn(thread, thread);
+  for (const thread of [1, 2]) shared.requestWakeUp(thread, thread);
   shared.add(counterIndex.ended, 1);
-  shared.wakeTurns(0);
-  expect([1, 2].filter((thread) => shared.awaitTurn(thread) === undefined)).toEqual([1]);
+  shared.wakeReady(0);
+  expect([1, 2].filter((thread) => shared.awaitWakeUp(thread) === undefined)).toEqual([1]);
 });

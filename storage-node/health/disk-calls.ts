@@ -33,7 +33,7 @@ export class DiskCalls {
   private readonly queue: Queued[] = [];
   /** Each listener returns whether it needs another tick. */
   private readonly listeners = new Set<() => boolean>();
-  private isAwaitingTurn = false;
+  private isAwaitingWakeUp = false;
   private timer: Timer | undefined;
   private seenSyncs = 0;
   private seenMeasured = 0;
@@ -119,27 +119,27 @@ export class DiskCalls {
     const ended = shared.add(counterIndex.ended, 1);
     const callsMax = shared.get(counterIndex.callsMax);
     if (callsMax > 0 && ((shared.get(counterIndex.issued) - ended) | 0) > callsMax)
-      shared.wakeTurns(this.thread);
+      shared.wakeReady(this.thread);
     if (this.queue.length > 0) this.startQueued();
   }
 
   private startQueued(): void {
     for (let next = this.queue[0]; next !== undefined; next = this.queue[0]) {
-      this.shared.requestTurn(this.thread, next.ticket);
+      this.shared.requestWakeUp(this.thread, next.ticket);
       if (this.shared.mayStart(next.ticket)) this.queue.shift()?.start();
-      else if (this.awaitTurn()) return;
+      else if (this.awaitWakeUp()) return;
     }
   }
 
   /** False if the call may start already. A pending wait serves the next call too. */
-  private awaitTurn(): boolean {
+  private awaitWakeUp(): boolean {
     this.keepTicking();
-    if (this.isAwaitingTurn) return true;
-    const waiting = this.shared.awaitTurn(this.thread);
+    if (this.isAwaitingWakeUp) return true;
+    const waiting = this.shared.awaitWakeUp(this.thread);
     if (waiting === undefined) return false;
-    this.isAwaitingTurn = true;
+    this.isAwaitingWakeUp = true;
     void waiting.then(() => {
-      this.isAwaitingTurn = false;
+      this.isAwaitingWakeUp = false;
       this.startQueued();
     });
     return true;

@@ -82,7 +82,7 @@ export class SharedDisk {
   /** 0 means no limit. */
   limitCalls(callsMax: number): void {
     Atomics.store(this.words, counterIndex.callsMax, callsMax);
-    this.wakeTurns();
+    this.wakeReady();
   }
 
   mayStart(ticket: number): boolean {
@@ -93,13 +93,13 @@ export class SharedDisk {
   /**
    * Call this before `mayStart`, so that the wake-up of a call that ends in between is not lost.
    */
-  requestTurn(thread: number, ticket: number): void {
+  requestWakeUp(thread: number, ticket: number): void {
     Atomics.store(this.words, firstTicket + thread, ticket);
     Atomics.store(this.words, firstSleeper + thread, 1);
   }
 
   /** Undefined if the thread has been woken since its request. */
-  awaitTurn(thread: number): Promise<unknown> | undefined {
+  awaitWakeUp(thread: number): Promise<unknown> | undefined {
     const waiting = Atomics.waitAsync(this.words, firstSleeper + thread, 1);
     return waiting.async ? waiting.value : undefined;
   }
@@ -108,7 +108,7 @@ export class SharedDisk {
    * Wakes only the threads whose first queued call may start, since a wake-up costs more than a
    * call.
    */
-  wakeTurns(except?: number): void {
+  wakeReady(except?: number): void {
     for (let thread = 0; thread < slicesMax; thread++) {
       if (thread === except || this.get(firstSleeper + thread) === 0) continue;
       if (!this.mayStart(this.get(firstTicket + thread))) continue;

@@ -93,8 +93,8 @@ function damaged(path: string): Failure {
 }
 
 /** LevelDB masks its CRCs, because a CRC over data that contains CRCs is weak. */
-function isSummed(bytes: Buffer, turned: number): boolean {
-  const sum = (turned - 0xa282ead8) >>> 0;
+function isSummed(bytes: Buffer, masked: number): boolean {
+  const sum = (masked - 0xa282ead8) >>> 0;
   return crc32c(bytes) === ((sum >>> 17) | (sum << 15)) >>> 0;
 }
 

@@ -6,6 +6,7 @@ import type { DeviceFeed } from '../index/change-feed.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import type { Space } from '../space/space.ts';
+import type { BackgroundPacer } from './background-pacer.ts';
 import type { BadSectors } from './bad-sectors.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
@@ -19,7 +20,6 @@ import type { StraySlots } from './lost-files/stray-slots.ts';
 import type { RefillMark } from './refill-mark.ts';
 import type { Rows } from './rows/rows.ts';
 import type { ScanPacer } from './rows/scan-pacer.ts';
-import type { Turns } from './turns.ts';
 
 export interface DeviceParts {
   readonly index: BufferedIndex;
@@ -52,7 +52,7 @@ export interface DeviceDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly turns: Turns | undefined;
+  readonly backgroundPacer: BackgroundPacer | undefined;
   readonly isInWorker: boolean | undefined;
   readonly onIndexDamage: (reason: string) => void;
 }

@@ -44,13 +44,13 @@ import { cleanKey } from '../index/keys.ts';
 import { Admission, type Need } from '../space/admission.ts';
 import { classOfBlob, classOfRow } from '../space/reserve.ts';
 import { asDeviceFailure } from '../space/space.ts';
+import { type BackgroundPacer, backgroundPacerOf } from './background-pacer.ts';
 import { readBlobNow } from './blobs/read-now.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
 import type { DeviceDependencies, DeviceParts } from './device-parts.ts';
 import type { DeviceIdentity } from './identity.ts';
 import { checkpoint } from './open-index.ts';
 import { encodeCleanClose } from './open-slots.ts';
-import { type Turns, turnsOf } from './turns.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** An open store, which the caller must close. */
@@ -90,7 +90,7 @@ export class DiskDevice implements DeviceStore {
   private readonly upkeep: Upkeep;
   private readonly strayJob: RunningJob | undefined;
   private readonly metrics: Metrics;
-  private readonly turns: Turns;
+  private readonly backgroundPacer: BackgroundPacer;
   /** Derived from the time of opening, and small enough to be summed over a device's stores. */
   private readonly firstMark: number;
   private readonly stop = new AbortController();
@@ -110,8 +110,8 @@ export class DiskDevice implements DeviceStore {
     });
     const reclaim = () => this.upkeep.reclaim();
     this.admission = new Admission({ space, clock, liveBytes, reclaim });
-    this.turns = around.turns ?? turnsOf(around.metrics);
-    this.upkeep = new Upkeep(parts, { ...around, turns: this.turns });
+    this.backgroundPacer = around.backgroundPacer ?? backgroundPacerOf(around.metrics);
+    this.upkeep = new Upkeep(parts, { ...around, backgroundPacer: this.backgroundPacer });
     if (!strays.isDone) {
       const recovery = {
         name: 'stray-blob-files',
@@ -127,7 +127,7 @@ export class DiskDevice implements DeviceStore {
 
   private async removeStrays(signal: AbortSignal): Promise<StepOutcome> {
     const { strays } = this.parts;
-    if (!strays.isDone && !signal.aborted) await this.inTurn(() => strays.step());
+    if (!strays.isDone && !signal.aborted) await this.paced(() => strays.step());
     return strays.isDone ? 'idle' : 'busy';
   }
 
@@ -159,7 +159,7 @@ export class DiskDevice implements DeviceStore {
     return await this.admission.run({ bytes, classOf, waitMsMax: rowWaitMsMax }, async () => {
       if (!format.allows(write.version)) await format.upgrade();
       committer.checkSpace();
-      this.turns.served();
+      this.backgroundPacer.served();
       pacer.beginWrite();
       try {
         const isRefilling = refill.active;
@@ -212,7 +212,7 @@ export class DiskDevice implements DeviceStore {
     if (options.fence !== undefined) this.parts.refill.check();
     await this.writeBlobBytes(needOfBlob(bytes, options), () => {
       this.parts.committer.checkSpace();
-      this.turns.served();
+      this.backgroundPacer.served();
       return this.parts.blobs.put(key, chunks, options);
     });
   }
@@ -234,7 +234,7 @@ export class DiskDevice implements DeviceStore {
     if (options.fence !== undefined) this.parts.refill.check();
     const bytes = options.lengthHint ?? 0;
     await this.admission.check(needOfBlob(bytes, options));
-    this.turns.served();
+    this.backgroundPacer.served();
     const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
     const writer = await this.parts.blobs.open(key, bounded);
     let refusal: unknown;
@@ -350,7 +350,7 @@ export class DiskDevice implements DeviceStore {
     if (request.what === 'feed') this.parts.refill.check();
     const answer = () => this.parts.deviceScans.answer(request);
     try {
-      return request.what === 'scrub' ? await this.inTurn(answer) : await answer();
+      return request.what === 'scrub' ? await this.paced(answer) : await answer();
     } catch (error) {
       throw asDeviceFailure(error);
     } finally {
@@ -359,14 +359,14 @@ export class DiskDevice implements DeviceStore {
     }
   }
 
-  private inTurn<T>(work: () => Promise<T>): Promise<T> {
+  private paced<T>(work: () => Promise<T>): Promise<T> {
     const run = () => {
       // The device may have closed during the wait.
       this.checkReadable();
       return work();
     };
     const { clock, stop } = this;
-    return this.turns.take(run, {
+    return this.backgroundPacer.take(run, {
       clock,
       signal: stop.signal,
       restRatio: () => this.upkeep.restRatio(),

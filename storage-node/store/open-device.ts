@@ -28,6 +28,7 @@ import { accountOf, type SpaceAccount } from '../space/account.ts';
 import { Ballast, pieceBytes, releaseBallast } from '../space/ballast.ts';
 import { regainSpace } from '../space/regain-space.ts';
 import { isDiskFull, Space } from '../space/space.ts';
+import type { BackgroundPacer } from './background-pacer.ts';
 import { BadSectors } from './bad-sectors.ts';
 import { BlobStates } from './blob-states.ts';
 import { Blobs } from './blobs/blobs.ts';
@@ -57,7 +58,6 @@ import { RowReader } from './rows/row-reader.ts';
 import { Rows } from './rows/rows.ts';
 import { ScanPacer } from './rows/scan-pacer.ts';
 import { Scrub } from './scrub.ts';
-import type { Turns } from './turns.ts';
 
 /** The limit on open blob files without `openFilesShare`. */
 const unsharedFilesMax = 128;
@@ -90,7 +90,7 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly index?: IndexStorage | undefined;
   readonly indexSite?: IndexLocator | undefined;
   /** Shared by the stores that a thread has on one disk. */
-  readonly turns?: Turns | undefined;
+  readonly backgroundPacer?: BackgroundPacer | undefined;
   /** Shared by all stores on one file system. By default, by those with the same `disk`. */
   readonly account?: SpaceAccount;
   readonly isHardDisk?: () => boolean;
@@ -428,7 +428,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     clock,
     logger,
     metrics,
-    turns: options.turns,
+    backgroundPacer: options.backgroundPacer,
     isInWorker: options.isInWorker,
     onIndexDamage: onDamage,
   });

@@ -10,11 +10,11 @@
  */
 import { type StepOutcome, startJob, type WakeableJob } from '#common';
 import { isDiskFull } from '../space/space.ts';
+import type { BackgroundPacer } from './background-pacer.ts';
 import type { DeviceDependencies, DeviceParts } from './device-parts.ts';
 import { IndexCheck } from './index-check.ts';
 import { IndexCompaction } from './index-compaction.ts';
 import { checkpoint } from './open-index.ts';
-import type { Turns } from './turns.ts';
 
 /** Multiplies pauses under client load, while dead bytes are below this share of free space. */
 const servingPatience = 3;
@@ -41,7 +41,7 @@ const uncheckedBytesMax = 256 * 1024;
 
 export class Upkeep {
   private readonly parts: DeviceParts;
-  private readonly around: DeviceDependencies & { readonly turns: Turns };
+  private readonly around: DeviceDependencies & { readonly backgroundPacer: BackgroundPacer };
   private readonly indexCompaction: IndexCompaction;
   private readonly jobs: WakeableJob[];
   private nextFileCheckMs = 0;
@@ -52,8 +52,11 @@ export class Upkeep {
   private isAsleep = false;
   private reads = 0;
 
-  constructor(parts: DeviceParts, around: DeviceDependencies & { readonly turns: Turns }) {
-    const { clock, logger: log, folder: subject, settings, turns } = around;
+  constructor(
+    parts: DeviceParts,
+    around: DeviceDependencies & { readonly backgroundPacer: BackgroundPacer },
+  ) {
+    const { clock, logger: log, folder: subject, settings, backgroundPacer } = around;
     const { index, ledger, committer } = parts;
     this.parts = parts;
     this.around = around;
@@ -61,7 +64,7 @@ export class Upkeep {
     this.nextReviewMs = clock.monotonicMs() + reviewMs;
     committer.onCommit = this.wake;
     const step = (signal: AbortSignal) =>
-      turns.take(async () => (signal.aborted ? 'idle' : await this.step()), {
+      backgroundPacer.take(async () => (signal.aborted ? 'idle' : await this.step()), {
         clock,
         signal,
         restRatio: (outcome) => (outcome === 'busy' ? this.restRatio() : 0),
@@ -90,16 +93,16 @@ export class Upkeep {
   };
 
   noteRead(): void {
-    this.around.turns.served();
+    this.around.backgroundPacer.served();
     if (++this.reads % readsPerCheck === 0) this.wake();
   }
 
   /** When space is short, writers wait for compaction. Otherwise compaction yields to them. */
   restRatio(): number {
     const { space, log, ledger } = this.parts;
-    const { turns, settings } = this.around;
+    const { backgroundPacer, settings } = this.around;
     const deadBytes = log.sizeBytes - ledger.liveBytes;
-    const isPatient = turns.isServing && deadBytes < space.freeBytes * patientShare;
+    const isPatient = backgroundPacer.isServing && deadBytes < space.freeBytes * patientShare;
     const patience = isPatient ? servingPatience : 1;
     return settings.compactionRestRatio * patience * (1 - space.pressure);
   }

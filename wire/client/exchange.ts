@@ -175,7 +175,8 @@ export class Exchange {
 
   /**
    * Nodes before release 0.3 would ignore fences and drop row epochs, and their welcome is like any
-   * other. They cannot decode the probe, so they end the stream before they read a real request.
+   * other. Such nodes cannot decode the probe, so they end the stream before they read a real
+   * request.
    */
   private checkRelease(device: number): void {
     const id = this.takeId();

@@ -7,11 +7,12 @@
  *    it carries listings and control calls.
  * 3. Rows take the main connection, which costs less, unless they could queue behind blobs there:
  *    while a blob is in transit, and always to a distant node.
- * 4. After a long silence a spare connection is dialed, and replaces those that are still silent
- *    when it is welcomed. TCP's retransmission backoff would keep them so for up to 6 s after the
- *    network is back. A node that was only stalled answers on the old ones first, and keeps them.
- * 5. When the node asks for it, new connections take the new requests, and the old ones are closed
- *    once they are unused.
+ * 4. After a long silence a spare connection is dialed, and replaces the connections that are still
+ *    silent when the spare is welcomed. TCP's retransmission backoff would keep them silent for up
+ *    to 6 s after the network is back. A node that was only stalled answers on the old connections
+ *    first, and keeps them.
+ * 5. When the node asks for it, new connections take the new requests, and the old connections are
+ *    closed once they are unused.
  */
 
 import { backoffMs, Failure, Gate, type Logger, messageOf, unlessLate } from '#common';
@@ -36,7 +37,9 @@ export interface NodeClientParts extends SocketTarget {
   readonly ringEpoch?: number;
   /** The node's devices in the cluster map. If given, a node of too old a release is refused. */
   readonly expectedDevices?: readonly number[];
-  /** Whether a node that reports these devices is another one, which a stale DNS record names. */
+  /**
+   * Whether a node that reports these devices is a different node, which a stale DNS record names.
+   */
   readonly isOtherNode?: ExchangeParts['isOtherNode'];
   readonly log: Logger;
 }
@@ -218,7 +221,7 @@ class Connection implements NodeClient {
   private dialSpare(): void {
     const { main, control, ringEpoch: greetedEpoch } = this;
     if (!this.connected || this.spare !== undefined) return;
-    // Each connection then owes a reply, so one that stays silent is known to be stuck.
+    // Each connection then owes a reply, so a connection that stays silent is known to be stuck.
     const [mainHeard, controlHeard] = [main, control].map((one) => {
       void one?.probe();
       return one?.messagesReceived;

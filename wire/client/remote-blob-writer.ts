@@ -56,7 +56,7 @@ export class RemoteBlobWriter implements BlobWriter {
   }
 
   async append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void> {
-    // One extra for the loop itself, which may be slower than the replies.
+    // One extra count is for the loop itself, which may be slower than the replies.
     let unanswered = 1;
     const answered = () => {
       unanswered -= 1;

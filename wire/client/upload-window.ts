@@ -1,4 +1,7 @@
-/** A window over all blob streams of a connection, whose own would overflow its queue together. */
+/**
+ * A window over all blob streams of a connection, whose separate windows would together overflow
+ * the connection's queue.
+ */
 import { type Clock, Gate } from '#common';
 import type { WireSettings } from '../settings.ts';
 

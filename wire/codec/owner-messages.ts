@@ -7,7 +7,7 @@ import type { Encoder } from './encoder.ts';
 import { frameKind } from './frames.ts';
 import { readRow, readVersionField, writeRow, writeVersionField } from './messages.ts';
 
-/** In the order of `WriteReply.Outcome`, which starts at 1. */
+/** The outcomes, in the order of `WriteReply.Outcome`, which starts at 1. */
 const outcomes = ['written', 'replaced', 'refused', 'open'] as const;
 
 export function writeAttemptOutcome(to: Encoder, reply: AttemptOutcome): void {

@@ -91,7 +91,7 @@ export class RpcChannel {
 
   /**
    * A call without serialization, for a peer that has `onPing`. Answers come in the order of the
-   * pings. One is empty if the peer has failed to give it, or the stream has ended.
+   * pings. An answer is empty if the peer has failed to give it, or the stream has ended.
    */
   ping(): Promise<Buffer> {
     if (!this.isOpen) return Promise.resolve(noBytes);
@@ -150,7 +150,7 @@ export class RpcChannel {
       this.revoke(id);
       return;
     }
-    // Unpack synchronously: the next message may release a reference in this one.
+    // Unpack synchronously: the next message may release a reference in this message.
     const body = unpack(message.body, (reference) => this.resolve(reference));
     if ('target' in message) void this.answer(message, body as unknown[]);
     else if (message.type === 'abort') this.abort(id, body);

@@ -54,7 +54,7 @@ export async function serveDevices(parts: ServeParts): Promise<DeviceServer> {
 const anyRing: RingEpochs = Object.freeze({ current: 0, least: 0 });
 
 const closeWaitMs = 2000;
-/** A blob that was started while another machine was down may need this one for its quorum. */
+/** A blob that was started while another machine was down may need this node for its quorum. */
 const blobsWaitMs = 10_000;
 const closeStepMs = 10;
 

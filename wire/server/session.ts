@@ -45,7 +45,7 @@ export interface SessionParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly onEnd: (session: Session) => void;
-  /** With several workers. */
+  /** Set if the node has several workers. */
   readonly balance?: ConnectionBalance | undefined;
 }
 
@@ -272,7 +272,7 @@ export class Session {
   }
 
   /**
-   * Returns `payload` to its pool once it is copied or sent. A large one gets its own message,
+   * Returns `payload` to its pool once it is copied or sent. A large payload gets its own message,
    * whose memory the receiver can reuse.
    */
   private sendWith(id: number, write: (to: Encoder) => void, payload: Buffer): void {

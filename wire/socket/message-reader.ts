@@ -1,7 +1,7 @@
 /**
  * Splits a socket's bytes into messages, each with a 4-byte big-endian length. Length 0 is a
- * keepalive. Large messages are received into their final buffer, and small ones are copied from a
- * reused one.
+ * keepalive. Large messages are received into their final buffer, and small messages are copied
+ * from a reused buffer.
  *
  * A request's payload goes into aligned memory, from which a device writes it without a copy. To
  * locate it, the prefix of a large message is buffered before its memory is chosen.

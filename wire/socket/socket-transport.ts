@@ -39,7 +39,7 @@ interface Waiting {
 const silenceMax = 2;
 /** Node encrypts a TLS backlog into a buffer that never shrinks, so the rest queues here. */
 const tlsBacklogBytesMax = 512 * 1024;
-/** Node concatenates the buffers of a TLS write. From here on, another write costs less. */
+/** Node concatenates the buffers of a TLS write. From this size on, another write costs less. */
 const ownWriteBytesMin = 512 * 1024;
 const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(
@@ -256,7 +256,7 @@ export class SocketTransport implements NodeTransport {
       return;
     }
     if (!this.paused) this.quietRounds += 1;
-    // It queues, because a part of a message may be waiting.
+    // The keepalive is queued, because a part of a message may be waiting.
     if (!this.wrote && this.proof === undefined) this.write([alive], () => undefined);
     this.wrote = false;
     this.beatLater();

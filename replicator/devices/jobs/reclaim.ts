@@ -52,7 +52,7 @@ export class Reclaim {
   lastError: unknown;
   private readonly parts: ReclaimParts;
   private readonly scratch: Scratch;
-  private readonly turns = new KeyedLocks();
+  private readonly lock = new KeyedLocks();
   private readonly jobs: { readonly blobs: JobTracker; readonly tombstones: JobTracker };
   private isLoaded = false;
   private isVerified = false;
@@ -96,12 +96,12 @@ export class Reclaim {
 
   /** Works until the next checkpoint. */
   step(signal: AbortSignal): Promise<StepOutcome> {
-    return this.turns.within('', () => this.advance(signal, false));
+    return this.lock.within('', () => this.advance(signal, false));
   }
 
   /** Runs one pass now, or the rest of an interrupted one. */
   pass(signal: AbortSignal): Promise<void> {
-    return this.turns.within('', async () => {
+    return this.lock.within('', async () => {
       while ((await this.advance(signal, true)) === 'busy');
     });
   }

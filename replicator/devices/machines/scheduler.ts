@@ -123,8 +123,8 @@ export class Scheduler {
       (one) =>
         this.running.of(one) < tasksPerMachineMax && (isParallel || this.routine.of(one) === 0),
     );
-    const turn = job.task.partition % Math.max(1, free.length);
-    return [...free.slice(turn), ...free.slice(0, turn)].reduce<Machine | undefined>(
+    const offset = job.task.partition % Math.max(1, free.length);
+    return [...free.slice(offset), ...free.slice(0, offset)].reduce<Machine | undefined>(
       (best, one) => (best && this.assigned.of(best) <= this.assigned.of(one) ? best : one),
       undefined,
     );

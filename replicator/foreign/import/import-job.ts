@@ -59,7 +59,7 @@ interface JobParts extends ImportParts {
   readonly containers: ContainerService;
   readonly slots: Gate;
   /** Limits the concurrent passes over fixed sources, because each pass reads ahead. */
-  readonly turns: Gate;
+  readonly fixedPasses: Gate;
   /** The other active imports that end with this one. `recent` is up to a few seconds old. */
   peersOf(own: ImportStatus, age: 'current' | 'recent'): Promise<readonly ImportStatus[]>;
 }
@@ -165,7 +165,7 @@ export class ImportJob {
         const active = new ActiveImport(parts, this.container, signal);
         const run = () => runPass({ active, progress, throttle, signal, slots: parts.slots });
         isFixed = active.source.isFixed === true;
-        await (isFixed ? parts.turns.within(run) : run());
+        await (isFixed ? parts.fixedPasses.within(run) : run());
       } catch (error) {
         if (signal.aborted || !isFailure(error)) throw error;
         if (progress.error === '')

@@ -36,7 +36,7 @@ import { ImportJob, workOf } from './import-job.ts';
 
 /** For all imports of this process together. */
 const keysInFlightMax = 16;
-const turnsInFlightMax = 4;
+const fixedPassesMax = 4;
 const keysWaitingMax = 100_000;
 const sharedListMs = 3_000;
 
@@ -49,9 +49,9 @@ export class Imports {
     inFlightMax: keysInFlightMax,
     waitingMax: keysWaitingMax,
   });
-  private readonly turns = new Gate({
+  private readonly fixedPasses = new Gate({
     name: 'restore',
-    inFlightMax: turnsInFlightMax,
+    inFlightMax: fixedPassesMax,
     waitingMax: keysWaitingMax,
   });
   private readonly closing = new AbortController();
@@ -214,8 +214,8 @@ export class Imports {
   }
 
   private async run(target: ContainerName): Promise<void> {
-    const { parts, containers, slots, turns } = this;
-    const shared = { containers, slots, turns, peersOf: this.peersOf.bind(this) };
+    const { parts, containers, slots, fixedPasses } = this;
+    const shared = { containers, slots, fixedPasses, peersOf: this.peersOf.bind(this) };
     const container = await readContainer(parts.context, target);
     if (container !== undefined && isImporting(container))
       return await new ImportJob({ ...parts, ...shared }, container).run(this.closing.signal);

@@ -154,7 +154,7 @@ async function untilConnected(
 
 function ownCalls(parts: ProtectionCallParts): PeerCalls {
   const runs = new LRUCache<string, Promise<boolean>>({ max: runsMax });
-  const inTurn = new KeyedLocks();
+  const lock = new KeyedLocks();
   const restore = async ({ replacements, abandoned }: Restoration) => {
     await untilConnected(
       parts,
@@ -168,7 +168,7 @@ function ownCalls(parts: ProtectionCallParts): PeerCalls {
   };
   return {
     restore: async (id, restoration) => {
-      const run = runs.get(id) ?? inTurn.within('', () => restore(restoration));
+      const run = runs.get(id) ?? lock.within('', () => restore(restoration));
       runs.set(id, run);
       return (await unlessLate(parts.clock, callMs, run)) ?? false;
     },

@@ -108,11 +108,11 @@ export class Compaction {
 
   /** Processes up to `stepBytes`, within about `msMax`. Concurrent calls are serialized. */
   step(msMax = Number.POSITIVE_INFINITY): Promise<StepOutcome> {
-    const turn = this.stepping.then(() => this.takeStep(msMax));
-    this.stepping = turn.catch(() => {
+    const outcome = this.stepping.then(() => this.takeStep(msMax));
+    this.stepping = outcome.catch(() => {
       this.isStalled = true;
     });
-    return turn;
+    return outcome;
   }
 
   /** Gives up the walk in progress, and its claim. No step follows. */

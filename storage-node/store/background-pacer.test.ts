@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { createMetrics, VirtualClock } from '#common';
-import { Turns, turnsOf } from './turns.ts';
+import { BackgroundPacer, backgroundPacerOf } from './background-pacer.ts';
 
-test('devices of a process take turns, and wait only seconds for one that hangs', async () => {
+test('devices of a process work one at a time, and wait only seconds for one that hangs', async () => {
   const clock = new VirtualClock();
   const metrics = createMetrics();
   const { signal } = new AbortController();
@@ -12,7 +12,7 @@ test('devices of a process take turns, and wait only seconds for one that hangs'
       seen.push(`${name} from ${clock.monotonicMs()}`);
       await clock.sleep(ms);
     };
-    await turnsOf(metrics).take(run, { clock, signal, restRatio: () => 3 });
+    await backgroundPacerOf(metrics).take(run, { clock, signal, restRatio: () => 3 });
     seen.push(`${name} until ${clock.monotonicMs()}`);
   };
   const all = [work('a', 10), work('b', 20), work('hung', 60_000), work('c', 10), work('d', 5)];
@@ -25,30 +25,30 @@ test('devices of a process take turns, and wait only seconds for one that hangs'
   ]);
   await clock.advance(60_000);
   await Promise.all(all);
-  expect(turnsOf(createMetrics())).not.toBe(turnsOf(metrics));
+  expect(backgroundPacerOf(createMetrics())).not.toBe(backgroundPacerOf(metrics));
 });
 
-test('an aborted turn neither waits nor pauses', async () => {
+test('an aborted step neither waits nor pauses', async () => {
   const clock = new VirtualClock();
-  const turns = turnsOf(createMetrics());
+  const pacer = backgroundPacerOf(createMetrics());
   const stop = new AbortController();
-  const turn = { clock, signal: stop.signal, restRatio: () => 1000 };
-  const first = turns.take(() => clock.sleep(50), turn);
-  const second = turns.take(async () => clock.monotonicMs(), turn);
+  const step = { clock, signal: stop.signal, restRatio: () => 1000 };
+  const first = pacer.take(() => clock.sleep(50), step);
+  const second = pacer.take(async () => clock.monotonicMs(), step);
   await clock.advance(60);
   await first;
   stop.abort();
   expect(await second).toBe(60);
 });
 
-test('client load since the last turn is detected', async () => {
+test('client load since the last step is detected', async () => {
   const clock = new VirtualClock();
-  const turns = turnsOf(createMetrics());
+  const pacer = backgroundPacerOf(createMetrics());
   const { signal } = new AbortController();
   const isServing = async (requests: number) => {
     await clock.advance(1000);
-    for (let i = 0; i < requests; i++) turns.served();
-    return turns.take(async () => turns.isServing, { clock, signal, restRatio: () => 0 });
+    for (let i = 0; i < requests; i++) pacer.served();
+    return pacer.take(async () => pacer.isServing, { clock, signal, restRatio: () => 0 });
   };
   expect(await isServing(20)).toBe(false);
   expect(await isServing(2000)).toBe(true);
@@ -69,11 +69,11 @@ test.each([
     done += 1;
     if (busyMs === 0) await clock.sleep(100);
   };
-  const run = async (turns: Turns) => {
+  const run = async (pacer: BackgroundPacer) => {
     while (!stop.signal.aborted)
-      await turns.take(work, { clock, signal: stop.signal, restRatio: () => 3 });
+      await pacer.take(work, { clock, signal: stop.signal, restRatio: () => 3 });
   };
-  const disks = Array.from({ length: 12 }, () => run(new Turns(thread)));
+  const disks = Array.from({ length: 12 }, () => run(new BackgroundPacer(thread)));
   await clock.advance(9_999);
   expect(Math.abs(done - steps)).toBeLessThanOrEqual(24);
   stop.abort();

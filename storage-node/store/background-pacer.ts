@@ -4,7 +4,7 @@
  */
 import { type Clock, isFailure, type Metrics } from '#common';
 
-export interface Turn<T> {
+export interface PacedStep<T> {
   readonly clock: Clock;
   /** The pause as a multiple of the working time. A failed step has no pause. */
   readonly restRatio: (result: T) => number;
@@ -23,7 +23,7 @@ const threadMsMax = 10;
 /** Requests per second from which the stores count as under client load. */
 const servingRate = 100;
 
-export class Turns {
+export class BackgroundPacer {
   /** Whether there was client load between the last two steps. */
   isServing = false;
   private last: Promise<void> = Promise.resolve();
@@ -39,23 +39,23 @@ export class Turns {
     this.requests += 1;
   }
 
-  async take<T>(work: () => Promise<T>, turn: Turn<T>): Promise<T> {
+  async take<T>(work: () => Promise<T>, step: PacedStep<T>): Promise<T> {
     const before = this.last;
     let end = () => {};
     this.last = new Promise((resolve) => {
       end = resolve;
     });
-    await waitFor(before, turn);
+    await waitFor(before, step);
     const { thread } = this;
-    const earlyMs = thread.notBeforeMs - turn.clock.monotonicMs();
-    if (earlyMs >= 1) await rest(earlyMs, turn);
-    const startedMs = turn.clock.monotonicMs();
+    const earlyMs = thread.notBeforeMs - step.clock.monotonicMs();
+    if (earlyMs >= 1) await rest(earlyMs, step);
+    const startedMs = step.clock.monotonicMs();
     const busyMs = thread.busyMs();
     this.count(startedMs);
     let restMs = 0;
     try {
       const result = await work();
-      const [endedMs, restRatio] = [turn.clock.monotonicMs(), turn.restRatio(result)];
+      const [endedMs, restRatio] = [step.clock.monotonicMs(), step.restRatio(result)];
       restMs = (endedMs - startedMs) * restRatio;
       // A long step has mostly waited for its disk, while the thread served other requests.
       const workedMs = Math.min(thread.busyMs() - busyMs, threadMsMax);
@@ -63,7 +63,7 @@ export class Turns {
         thread.notBeforeMs = Math.max(thread.notBeforeMs, endedMs) + workedMs * restRatio;
       return result;
     } finally {
-      void rest(restMs, turn).finally(end);
+      void rest(restMs, step).finally(end);
     }
   }
 
@@ -74,7 +74,10 @@ export class Turns {
   }
 }
 
-function waitFor(before: Promise<void>, { clock, signal }: Pick<Turn<never>, 'clock' | 'signal'>) {
+function waitFor(
+  before: Promise<void>,
+  { clock, signal }: Pick<PacedStep<never>, 'clock' | 'signal'>,
+) {
   return new Promise<void>((resolve) => {
     const go = () => {
       late.cancel();
@@ -87,7 +90,7 @@ function waitFor(before: Promise<void>, { clock, signal }: Pick<Turn<never>, 'cl
   });
 }
 
-async function rest(ms: number, { clock, signal }: Pick<Turn<never>, 'clock' | 'signal'>) {
+async function rest(ms: number, { clock, signal }: Pick<PacedStep<never>, 'clock' | 'signal'>) {
   if (ms < 1) return;
   try {
     await clock.sleep(Math.min(ms, restMsMax), signal);
@@ -97,14 +100,14 @@ async function rest(ms: number, { clock, signal }: Pick<Turn<never>, 'clock' | '
 }
 
 // Keyed by the metrics registry, which identifies a process, also in simulations.
-const ofProcess = new WeakMap<Metrics, Turns>();
+const ofProcess = new WeakMap<Metrics, BackgroundPacer>();
 
 /** The pacer of the stores whose disk is not known. */
-export function turnsOf(metrics: Metrics): Turns {
-  let turns = ofProcess.get(metrics);
-  if (turns === undefined) {
-    turns = new Turns();
-    ofProcess.set(metrics, turns);
+export function backgroundPacerOf(metrics: Metrics): BackgroundPacer {
+  let pacer = ofProcess.get(metrics);
+  if (pacer === undefined) {
+    pacer = new BackgroundPacer();
+    ofProcess.set(metrics, pacer);
   }
-  return turns;
+  return pacer;
 }
