@@ -16,7 +16,7 @@ export function parseBytes(text: string): number | undefined {
 /** Zero often means no limit, so nothing else is rounded to it. */
 export const rounded = (amount: number): number => Math.round(amount) || Math.ceil(amount);
 
-/** In the largest unit that needs no fraction: `256MiB`. */
+/** Formats in the largest unit that needs no fraction: `256MiB`. */
 export function formatExactBytes(bytes: number): string {
   let power = 0;
   for (let rest = bytes; rest > 0 && rest % 1024 === 0 && power < 5; rest /= 1024) power++;
@@ -54,7 +54,7 @@ export function parseDuration(text: string): number | undefined {
   return Number.isSafeInteger(ms) ? ms : undefined;
 }
 
-/** In the largest unit that needs no fraction: `90s`. */
+/** Formats in the largest unit that needs no fraction: `90s`. */
 export function formatExactDuration(ms: number): string {
   const units = Object.entries(durations).toReversed();
   const [unit, length] = units.find(([, one]) => ms > 0 && ms % one === 0) ?? ['ms', 1];

@@ -26,7 +26,7 @@ export type Parent = Static<typeof Parent>;
 export const CredentialRecord = Type.Object({
   /** Absent if the project holds the credential. */
   parent: Type.Optional(Parent),
-  /** The roles with which the parent created it. */
+  /** The roles with which the parent created the credential. */
   roles: Type.Optional(Type.Array(Type.String())),
   createdAtMs: Type.Optional(Type.Number()),
   expiresAtMs: Type.Optional(Type.Number()),

@@ -62,7 +62,7 @@ export interface ListedCredential {
   readonly id: string;
   readonly name?: string | undefined;
   readonly projectId: string;
-  /** With none of these, the scope is the project. */
+  /** With none of these fields, the scope is the project. */
   readonly bucket?: string | undefined;
   readonly object?: string | undefined;
   readonly volume?: { readonly id: string; readonly name: string | null } | undefined;
@@ -70,7 +70,10 @@ export interface ListedCredential {
   readonly record: CredentialRecord;
   readonly state: CredentialState;
   readonly lastUsedAtMs?: number | undefined;
-  /** The IDs of other users who were shown the secret, and with whom it stops too. */
+  /**
+   * The IDs of other users who were shown the secret, and whose loss of access also stops the
+   * credential.
+   */
   readonly readers?: readonly string[] | undefined;
   /** Users other than its holder could read the secret. */
   readonly isKnownToProject?: boolean | undefined;

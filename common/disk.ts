@@ -452,7 +452,8 @@ export const systemDisk: Disk = {
       let there = dirname(path);
       for (; !(await systemDisk.exists(there)); there = dirname(there)) lacking.unshift(there);
       if (await systemDisk.exists(path)) there = path;
-      // Its creator may have died before the sync. An unreadable parent holds nothing of ours.
+      // The directory's creator may have died before the sync. An unreadable parent holds nothing
+      // of ours.
       await systemDisk.syncDirectory(dirname(there)).catch((error: unknown) => {
         if (!isFailure(error, 'denied')) throw error;
       });

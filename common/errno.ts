@@ -50,7 +50,7 @@ const namesByText = new Map(
 );
 const textsByName = new Map(Object.entries(texts).map(([name, [text]]) => [name, text]));
 
-/** `errno` is positive, as in C. A number without a name gives one such as `E133`. */
+/** `errno` is positive, as in C. A number without a name gets a name such as `E133`. */
 export function errnoName(errno: number): string {
   return known.get(-errno)?.[0] ?? namesByNumber.get(errno) ?? `E${errno}`;
 }

@@ -22,7 +22,7 @@ export type FailureKind =
 
 /**
  * Appended to the message as `key=value`. `said` quotes other errors, and is put in parentheses
- * instead. A boolean is a flag for code, and is left out. Never put a secret in one.
+ * instead. A boolean is a flag for code, and is left out. Never put a secret in a fact.
  */
 export type Facts = Readonly<Record<string, string | number | boolean | undefined>>;
 

@@ -84,7 +84,7 @@ export function joinKeptMemory(path: string): KeptMemory {
   return new MappedFiles({ path, holder: undefined, wasLost: false }, loadMapping());
 }
 
-/** Locks the directory that the folder names. A copied folder gets a new one. */
+/** Locks the directory that the folder names. A copied folder gets a new directory. */
 async function ownFolder(
   options: KeptMemoryOptions,
   root: string,
@@ -113,7 +113,10 @@ async function ownFolder(
   return { path, holder, folder, wasLost };
 }
 
-/** Undefined if the original of this folder holds it. Starting without it would lose writes. */
+/**
+ * Undefined if the original of this folder holds the memory. Starting without the memory would lose
+ * writes.
+ */
 async function holdWhenFree(
   { folder, clock }: KeptMemoryOptions,
   path: string,
@@ -133,7 +136,9 @@ function inodeOf(folder: string): string {
   return `${dev}:${ino}`;
 }
 
-/** True if another folder still names it. A renamed folder is gone, so it keeps its memory. */
+/**
+ * True if another folder still names the memory. A renamed folder is gone, so it keeps its memory.
+ */
 function isOfAnotherFolder(path: string, name: string, folder: string): boolean {
   try {
     const holder = fs.readFileSync(joinPath(path, holderFile), 'utf8');
@@ -161,7 +166,7 @@ interface Held {
   readonly path: string;
   /** The descriptor that holds the lock. */
   readonly holder: number | undefined;
-  /** The folder that names it. Unset in the other threads. */
+  /** The folder that names the memory. Unset in the other threads. */
   readonly folder?: string;
   readonly wasLost: boolean;
 }

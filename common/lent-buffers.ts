@@ -55,7 +55,10 @@ export class LentBuffers implements Lender {
     return this.freeBytes;
   }
 
-  /** Returns at least `bytes` of old data. To send it, use `Filling.spare` instead. */
+  /**
+   * Returns at least `bytes` of old data. For memory that will be sent, use `Filling.spare`
+   * instead.
+   */
   take(bytes: number): Buffer {
     if (bytes < pooledBytesMin) return Buffer.allocUnsafeSlow(bytes);
     const size = sizeFor(bytes);
@@ -74,7 +77,7 @@ export class LentBuffers implements Lender {
     return this.lend(Buffer.from(buffer), byteOffset, byteOffset + length);
   }
 
-  /** Returns memory that has no loan and no writer to the pool, or frees it if that is full. */
+  /** Returns memory that has no loan and no writer to the pool, or frees it if the pool is full. */
   keep(memory: Buffer): void {
     const size = memory.length;
     if (size < pooledBytesMin) return;
@@ -136,7 +139,10 @@ export function lendFor(lender: Lender, memory: Buffer, start: number, end: numb
   return view;
 }
 
-/** A second view of a loan, or a plain `subarray`. The memory returns when all views have. */
+/**
+ * A second view of a loan, or a plain `subarray`. The memory returns when all views have been
+ * returned.
+ */
 export function shareLoan(view: Buffer, start = 0, end = view.length): Buffer {
   const shared = view.subarray(start, end);
   const loan = loans.get(view);
@@ -156,7 +162,7 @@ export function isLent(view: Buffer): boolean {
   return loans.has(view);
 }
 
-/** For a holder that never returns it: copies the view if it is lent. */
+/** For a holder that never returns its view: copies the view if it is lent. */
 export function copyIfLent(view: Buffer): Buffer {
   return loans.has(view) ? Buffer.from(view) : view;
 }

@@ -88,7 +88,7 @@ class Content {
 export class Inode {
   private static created = 0;
   readonly id = String(++Inode.created);
-  /** The lengths of punched holes by position. Nothing is written into one. */
+  /** The lengths of punched holes by position. Nothing is written into a hole. */
   private holes = new Map<number, number>();
   private durable = new Content();
   private current = new Content();
@@ -347,7 +347,7 @@ export class MemoryDisk implements Disk {
     return { totalBytes, freeBytes: Math.max(0, totalBytes - this.usedBytes()) };
   }
 
-  /** Returns the disk after a power loss. Files that are open on this one become unusable. */
+  /** Returns the disk after a power loss. Files that are open on this disk become unusable. */
   crash(random: Random): MemoryDisk {
     const after = new MemoryDisk();
     const survivors = new Map<Inode, Inode>();

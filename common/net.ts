@@ -78,14 +78,19 @@ export function listenerAt(address: Address): nodeNet.Server {
 }
 
 export interface ExtraListener {
-  /** Closes its connections. Later ones are accepted, and wait unanswered for `close`. */
+  /**
+   * Closes the listener's connections. Later connections are accepted, and wait unanswered for
+   * `close`.
+   */
   disconnect(): void;
   close(): void;
 }
 
 type TcpAddress = Exclude<Address, { readonly path: string }>;
 
-/** By listener: its further ports, and for each further host the function that opens one there. */
+/**
+ * By listener: its further ports, and for each further host the function that opens a port there.
+ */
 const furtherPorts = new Map<string, Set<number>>();
 const furtherHosts = new Map<string, Set<(port: number) => Promise<void>>>();
 
@@ -124,7 +129,7 @@ export async function acceptAlsoAtPort(
   const { server } = forwardTo(key);
   await net.listen(server, { host: address.host, port });
   const ports = furtherPorts.getOrInsert(key, new Set()).add(port);
-  // Its open connections end with the listener, which lets their requests finish.
+  // The further port's open connections end with the listener, which lets their requests finish.
   const close = () => {
     ports.delete(port);
     server.close();

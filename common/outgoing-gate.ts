@@ -1,11 +1,11 @@
 /**
- * What every effect outside the cloud passes. A restored cloud has its original's keys and
- * addresses, so its gate is closed until the operator says that it replaces the original.
+ * The gate through which every effect outside the cloud passes. A restored cloud has its original's
+ * keys and addresses, so its gate is closed until the operator says that it replaces the original.
  */
 import { Failure, isFailure } from './failure.ts';
 
 export interface OutgoingGate {
-  /** It can open at any time. It closes only while the cloud is stopped. */
+  /** The gate can open at any time. It closes only while the cloud is stopped. */
   isClosed(): boolean;
 }
 

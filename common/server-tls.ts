@@ -1,4 +1,6 @@
-/** TLS for listeners whose certificate can be replaced. Open connections keep the old one. */
+/**
+ * TLS for listeners whose certificate can be replaced. Open connections keep the old certificate.
+ */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import * as https from 'node:https';
 import { DEFAULT_CIPHERS } from 'node:tls';

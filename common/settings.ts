@@ -21,7 +21,7 @@ export interface NumberSetting extends Omit<IntegerSetting, 'type'> {
 export interface TextSetting extends SettingBase {
   readonly type: 'text';
   readonly default: string;
-  /** Gives the value that consumers get. Without it, they get any text as it is. */
+  /** Gives the value that consumers get. Without a parser, they get any text as it is. */
   readonly parse?: Parser<unknown>;
   /** Shown in errors and in the reference. */
   readonly example?: string;

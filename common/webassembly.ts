@@ -44,7 +44,7 @@ export function loadWasm(
 export interface EncodedFunction {
   readonly name: string;
   readonly parameters: number;
-  /** With its locals, and the last `end`. */
+  /** The function's code, with its locals, and the last `end`. */
   readonly body: readonly number[];
 }
 

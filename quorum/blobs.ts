@@ -16,9 +16,14 @@ export interface BlobOptions {
   /** For callers that need the ID in advance, as for volume segments. Random by default. */
   readonly id?: string;
   readonly fence?: Fence;
-  /** Selects erasure coding. It excludes `fence`, and `id` unless `put` restores a coded blob. */
+  /**
+   * Selects erasure coding. This option excludes `fence`, and `id` unless `put` restores a coded
+   * blob.
+   */
   readonly code?: Code | undefined;
-  /** For replicas; `ssd` by default. The other class is used if this one is full. */
+  /**
+   * The class of disks for replicas; `ssd` by default. The other class is used if this one is full.
+   */
   readonly disks?: DiskClass | undefined;
   readonly lengthHint?: number;
   /** The blob is part of a deletion or trim, so a full device accepts it from its reserve. */
@@ -71,15 +76,24 @@ export interface Blobs {
   readonly isSingleCopy?: boolean | undefined;
 }
 
-/** Reads a replica of this thread without waiting. It holds nothing, so it needs no closing. */
+/**
+ * Reads a replica of this thread without waiting. The handle holds no resources, so it needs no
+ * closing.
+ */
 export interface LocalBlob {
-  /** Verified bytes, valid until the next such read of any blob. Undefined if it would wait. */
+  /**
+   * Verified bytes, valid until the next such read of any blob. Undefined if the read would have to
+   * wait.
+   */
   readNow(offset: number, length: number): Buffer | undefined;
 }
 
 export interface BlobClasses {
   readonly isInUse: boolean;
-  /** Of a blob with a random ID. Undefined for fragments, and while no class is used. */
+  /**
+   * The class of disks of a blob with a random ID. Undefined for fragments, and while no class is
+   * used.
+   */
   classOf(id: string): DiskClass | undefined;
   /** False if a body that would fit into its row should be a blob, because the SSDs are full. */
   admitsToRow(bytes: number): boolean;

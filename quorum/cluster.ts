@@ -33,11 +33,11 @@ export interface ClusterParts {
   /** The cluster's secret, 16 bytes or more. */
   readonly salt: Buffer;
   readonly formerHashes?: FormerHashes | undefined;
-  /** 32 bits, unique to each process and each restart. Choose it at random. */
+  /** An ID of 32 bits, unique to each process and each restart. Choose it at random. */
   readonly coordinator: number;
   /** The device slice of new blobs; 0 by default. */
   readonly blobSlice?: () => number;
-  /** With several workers, each of which has a client. */
+  /** Set if the process has several workers, each of which has a client. */
   readonly threads?: ThreadCalls | undefined;
   /** Keeps the load of this process from counting against its devices. */
   readonly pingWorkers?: PingWorkers | undefined;

@@ -55,7 +55,9 @@ const oneMachine = new FailureDomains();
 const conflictBackoff = { firstMs: 1, maxMs: 64 };
 
 export class Core {
-  /** It may be replaced at any await, so code that needs a consistent view reads it once. */
+  /**
+   * The placement may be replaced at any await, so code that needs a consistent view reads it once.
+   */
   placement: Placement;
   readonly former = new FormerRings();
   readonly epochs = new Epochs();

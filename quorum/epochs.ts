@@ -1,4 +1,7 @@
-/** Counts operations per epoch, so that a new ring or fence can wait for the earlier ones. */
+/**
+ * Counts operations per epoch, so that a new ring or fence can wait for the operations of earlier
+ * epochs.
+ */
 
 interface Epoch {
   underWay: number;

@@ -1,6 +1,6 @@
 /**
  * Keeps an acknowledged write from depending on one machine or, in a ring with three racks or
- * regions, on one of those. A rack is a zone that several machines share.
+ * regions, on one rack or region. A rack is a zone that several machines share.
  *
  * If no domain holds a majority of a write's targets, every majority spans two domains. The ring
  * ensures that for primaries, and a `Dispersion` for handoffs. If the ring itself gives one machine

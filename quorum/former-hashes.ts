@@ -43,7 +43,7 @@ export class FormerHashes {
     if (++this.added * slotBytes > 0.75 * this.slots.length) this.grow();
   }
 
-  /** The offset of the digest's slot, or of the empty one where it belongs. */
+  /** The offset of the digest's slot, or of the empty slot where it belongs. */
   private slotOf(digest: bigint): number {
     const { slots } = this;
     const count = slots.length / slotBytes;

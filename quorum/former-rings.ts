@@ -1,7 +1,8 @@
 /**
- * The rings before the first and the latest wave of a ring change. Their primaries keep a moved
- * blob until repair releases it, which may be at the end of the change. A deletion must reach them
- * too, or repair would copy the blob back, and it would keep its space until garbage collection.
+ * The rings before the first and the latest wave of a ring change. The primaries of these rings
+ * keep a moved blob until repair releases it, which may be at the end of the change. A deletion
+ * must reach those primaries too, or repair would copy the blob back, and it would keep its space
+ * until garbage collection.
  */
 import { fragmentPlacementOfRing, ownersOf } from './erasure/fragment-owners.ts';
 import type { Placement } from './placement.ts';

@@ -68,8 +68,9 @@ export function gather<T>(gathering: QuorumRequest<T>): Promise<Verdict> {
     const decide = () => {
       const verdict = quorum.verdict();
       if (verdict === 'enough' && nonVoting !== undefined) {
-        // Not earlier: a rejected attempt is retried on the premise that no replica accepted it.
-        // `Replica` counts a failure here, and repair restores the missed write.
+        // The non-voting owners get the request only now: a rejected attempt is retried on the
+        // premise that no replica accepted it. `Replica` counts a failure here, and repair restores
+        // the missed write.
         void Promise.allSettled(nonVoting.map(send));
         nonVoting = undefined;
       }
@@ -143,7 +144,7 @@ export interface HedgedOutcome<T> {
   readonly unused: readonly Replica[];
 }
 
-// The hedge delay of the fastest replica, so that a consistently slow one is still hedged.
+// The hedge delay of the fastest replica, so that a consistently slow replica is still hedged.
 export function shortestLimitMs(candidates: readonly Replica[], kind: CallClass): number {
   let shortestMs = Number.POSITIVE_INFINITY;
   for (const { latency } of candidates) shortestMs = Math.min(shortestMs, latency[kind].limitMs);
@@ -197,7 +198,10 @@ export function readOrder(
   return last.length === 0 ? good : good.concat(last.sort(byProspect));
 }
 
-/** A remote read costs three local ones, so only a long queue is shared with other replicas. */
+/**
+ * A remote read costs as much as three local reads, so only a long queue is shared with other
+ * replicas.
+ */
 const localCallsMax = 64;
 
 const isLocalAndFree = ({ isRemote, inFlight }: Replica) => !isRemote && inFlight < localCallsMax;
@@ -207,7 +211,9 @@ function byProspect(one: Replica, other: Replica): number {
   return Number(one.isDown) - Number(other.isDown) || Math.trunc(fartherMs / nearMs);
 }
 
-/** Queries `needed` candidates, plus the next one for each that fails or is unusually slow. */
+/**
+ * Queries `needed` candidates, plus the next candidate for each that fails or is unusually slow.
+ */
 export function sendHedged<T>(request: HedgedRequest<T>): Promise<HedgedOutcome<T>> {
   return new Promise((resolve) => new HedgedRound(request, resolve).start());
 }

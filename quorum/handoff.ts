@@ -10,7 +10,7 @@ import type { Core } from './core.ts';
 import type { Dispersion } from './failure-domains.ts';
 import type { Replica } from './replica.ts';
 
-/** Returns the device that replaces a failed one, if there is any. */
+/** Returns the device that replaces a failed device, if there is any. */
 export type ReplaceFailed = (failed: Replica, error?: unknown) => Replica | undefined;
 
 export interface HandoffChoice {

@@ -15,7 +15,10 @@ export class KeyHasher {
   // Partition keys come in bursts, so a cache saves an encoding and two bigints per call.
   private cache = new Map<string, number>();
 
-  /** `salt` is a secret of at least 16 bytes, and `former` has what another one placed. */
+  /**
+   * `salt` is a secret of at least 16 bytes, and `former` has the hashes of the names that another
+   * salt placed.
+   */
   constructor(salt: Buffer, former?: FormerHashes) {
     if (salt.length < 16) {
       const message = 'The cluster salt is too short. Restore secrets/salt from a backup';

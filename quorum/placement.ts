@@ -12,7 +12,7 @@ export interface Placement {
   newcomersOf?(hash: number): number | undefined;
   /** During a move: the primaries that stay, if their majority is also one before and after. */
   stayingOf?(hash: number): readonly number[] | undefined;
-  /** Those of the ring, if it has bulk partitions. */
+  /** The ring's classes of disks, if it has bulk partitions. */
   readonly classes?: readonly DiskClass[] | undefined;
   /** The devices of the class `ssd`, while both classes are used. */
   readonly ssds?: ReadonlySet<number> | undefined;

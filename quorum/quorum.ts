@@ -35,8 +35,8 @@ export function thresholdsOf(replicas: number): Thresholds {
 
 /**
  * - `enough`: a majority accepted.
- * - `refused`: a newer version is in the way, so retry with a later one. In a patient quorum, no
- *   replica accepted.
+ * - `refused`: a newer version is in the way, so retry with a later version. In a patient quorum,
+ *   no replica accepted.
  * - `indeterminate`: there is no majority, but the write may still become visible.
  */
 export type Verdict = 'wait' | 'enough' | 'refused' | 'indeterminate';
@@ -149,7 +149,8 @@ function isWithoutEffect(error: unknown): boolean {
 
 /** The failure for a missing quorum. It includes each replica's error, and keeps a useful kind. */
 export function quorumFailure(what: string, failures: readonly ReplicaFailure[]): Failure {
-  // By the name that `status` shows: the ring ID 3 is d4, and an operator would take it for d3.
+  // Devices are listed by the name that `status` shows: the ring ID 3 is d4, and an operator would
+  // take it for d3.
   const replies = failures.map(({ device, error }) => `device d${device + 1}: ${messageOf(error)}`);
   const errors = failures.map(({ error }) => error);
   const said = [`${what} request`, ...replies].join('; ');

@@ -47,7 +47,10 @@ export interface MovingRowsPage {
 export interface RowSweep {
   /** If replicas differ, this is called for each version of a row. */
   see(row: ReferringRow, notes: OwnerRecorder): void;
-  /** Deletes the rows of an owner that two passes did not find. Idempotent. `rest` paces it. */
+  /**
+   * Deletes the rows of an owner that two passes did not find. Idempotent. `rest` paces the
+   * deletions.
+   */
   sweep(key: string, rest: () => Promise<void>): Promise<void>;
 }
 

@@ -44,7 +44,8 @@ function withoutVote(service: DeviceService): DeviceService {
     openBlob: refuse,
     listBlobs: refuse,
     survey: refuse,
-    // It still stores the fence, which stops a writer that uses the ring before the recovery.
+    // The removed device still stores the fence, which stops a writer that uses the ring before the
+    // recovery.
     raiseFence: (fence) => service.raiseFence(fence).then(abstain),
     statBlob: async (key) => (await service.statBlob(key)) ?? abstain(),
     readBlob: (key, offset, length) =>

@@ -3,7 +3,7 @@
  * each chunk.
  *
  * A device that lags too far (`StreamLag`) also blocks the writer, but only for its grace period
- * plus a third of the stream's time. It is then dropped like a failed one, and repaired later.
+ * plus a third of the stream's time. It is then dropped like a failed device, and repaired later.
  */
 import { assert, Failure } from '#common';
 import type { Core } from './core.ts';
@@ -16,7 +16,7 @@ import type { Deadline } from './timer-wheel.ts';
 const forgivenShare = 0.5;
 /** A node with at least this fraction of another's throughput is busy, not slow. */
 const paceShareMin = 0.25;
-/** More than each of two nodes gets of 1 Gbit/s. */
+/** Above 500 Mbit/s, which is what each of two nodes gets of a 1 Gbit/s link. */
 const fastBytesPerMs = 80_000;
 
 export class ReplicaStreams {
@@ -123,7 +123,7 @@ export class ReplicaStreams {
     });
   }
 
-  /** With many streams each device is late in turn. Dropping them would degrade all blobs. */
+  /** With many streams every device is late at some time. Dropping them would degrade all blobs. */
   private isOverloaded({ replica, lagBytes }: ReplicaStream): boolean {
     const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
     return isWithinLimit && replica.isMakingProgress && this.keepsPace(replica);

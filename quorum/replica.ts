@@ -53,20 +53,23 @@ export interface ReplicaParts {
 }
 
 const overtakenMax = 2;
-/** The further timeouts of a blob call in a queue that moves. */
+/** How many further timeouts a blob call gets while its device's queue keeps moving. */
 const extensionsMax = 3;
 /** A straggler's grace period is divided by this, for this many full periods. */
 const stragglerFactor = 10;
 /** After a device rejects a read because it is being refilled, reads avoid it for this long. */
 const refillingMs = 1000;
-/** Whether a device is full is asked again after this long. Twice as old, it is unknown. */
+/**
+ * Whether a device is full is asked again after this long. An answer that is twice as old counts as
+ * unknown.
+ */
 const spaceFreshMs = 10_000;
 
 export class Replica {
   readonly device: number;
-  /** As of its last refusal of a blob, or of `learnSpace`. */
+  /** As of the device's last refusal of a blob, or of `learnSpace`. */
   isFull = false;
-  /** As of `learnSpace`, and what `noteWrite` has been told since. */
+  /** The space as of `learnSpace`, adjusted for the writes that `noteWrite` has reported since. */
   private space = { sizeBytes: 0, freeBytes: Number.POSITIVE_INFINITY, writtenBytes: 0 };
   readonly latency: Readonly<Record<CallClass, Latency>>;
   lastError: unknown;
@@ -84,9 +87,12 @@ export class Replica {
   private asideUntilMs = 0;
   private suspendMs = 0;
   private blobAnsweredMs = Number.NEGATIVE_INFINITY;
-  /** When it last answered a blob call that had waited. A hung disk answers some from caches. */
+  /**
+   * When the device last answered a blob call that had waited. A hung disk answers some calls from
+   * caches.
+   */
   private queueMovedMs = Number.NEGATIVE_INFINITY;
-  /** When its last three bursts of answers to blob calls began, oldest first. */
+  /** When the device's last three bursts of answers to blob calls began, oldest first. */
   private burstsMs: [number, number, number] = [-Infinity, -Infinity, -Infinity];
   private stragglerUntilMs = Number.NEGATIVE_INFINITY;
   private spaceKnownMs = Number.NEGATIVE_INFINITY;
@@ -126,7 +132,7 @@ export class Replica {
     return this.inFlightCalls;
   }
 
-  /** Suspended after failures, so callers need not wait for it. */
+  /** Whether the device is suspended after failures, so that callers need not wait for it. */
   get isSuspended(): boolean {
     if (!this.isFailing) return false;
     // After the delay, a device with nothing in flight may receive one call as a probe.
@@ -146,7 +152,7 @@ export class Replica {
     return this.parts.service.contact?.isResponsive === false;
   }
 
-  /** When its node last fell silent, or answered again. */
+  /** When the device's node last fell silent, or answered again. */
   get contactSinceUs(): number {
     return this.parts.service.contact?.sinceUs ?? 0;
   }
@@ -160,7 +166,7 @@ export class Replica {
     return this.isSilent || this.isFailing;
   }
 
-  /** The round trip to its node, or zero for a local device. */
+  /** The round trip to the device's node, or zero for a local device. */
   get distanceMs(): number {
     return this.parts.service.contact?.roundTripMs ?? 0;
   }
@@ -177,7 +183,7 @@ export class Replica {
     return this.parts.clock.monotonicMs() - this.blobAnsweredMs < spanMs;
   }
 
-  /** A disk with a long queue answers steadily, and one that stalls answers in rare bursts. */
+  /** A disk with a long queue answers steadily, and a disk that stalls answers in rare bursts. */
   get isSteady(): boolean {
     const { clock, settings } = this.parts;
     return clock.monotonicMs() - this.burstsMs[0] < settings.stragglerWaitMs;
@@ -238,7 +244,9 @@ export class Replica {
     return this.rotates === true;
   }
 
-  /** Not by `call`, where the answer of a device with a hung disk would end its suspension. */
+  /**
+   * Does not use `call`, where the answer of a device with a hung disk would end its suspension.
+   */
   private async learnDisk(): Promise<void> {
     if (this.isAskingDisk || this.rotates !== undefined || this.isDown) return;
     this.isAskingDisk = true;
@@ -249,7 +257,7 @@ export class Replica {
       this.rotates = isHardDisk(asked.value.disk);
   }
 
-  /** How long it may delay a request that a quorum has answered. */
+  /** How long the device may delay a request that a quorum has answered. */
   get graceMs(): number {
     const { stragglerWaitMs } = this.parts.settings;
     if (this.isSilent) return 0;
@@ -264,7 +272,7 @@ export class Replica {
   leaveBehind(): Failure {
     const { clock, settings, onLeftBehind } = this.parts;
     this.noteWait(this.graceMs);
-    // Only a full grace period starts the penalty, so that short ones cannot prolong it forever.
+    // Only a full grace period starts the penalty, so that short periods cannot prolong it forever.
     if (!this.isStraggler && !this.isSilent)
       this.stragglerUntilMs = clock.monotonicMs() + stragglerFactor * settings.stragglerWaitMs;
     onLeftBehind();

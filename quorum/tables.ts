@@ -44,7 +44,9 @@ export interface RowValue {
   readonly bytes: number;
   /** The inline body, or empty. A lent body may be returned as soon as the write has settled. */
   readonly body: Buffer;
-  /** Set if no stored row protects some of the blobs that it refers to (`held-references.ts`). */
+  /**
+   * Set if no stored row protects some of the blobs that the row refers to (`held-references.ts`).
+   */
   readonly heldSinceUs?: number | undefined;
 }
 
@@ -76,7 +78,9 @@ export interface OpenAttempt {
   /** The placement and the monotonic time at the attempt's start. */
   readonly placement: Placement;
   readonly startedMs: number;
-  /** As in `AttemptOutcome`. These devices are asked last, so that the others discard it. */
+  /**
+   * As in `AttemptOutcome`. These devices are asked last, so that the others discard the attempt.
+   */
   readonly acceptedBy: readonly number[] | undefined;
   /** Set once the outcome is known. */
   isClosed: boolean;
@@ -126,7 +130,10 @@ export interface WriteOutcome {
   readonly version: Version;
   /** The live row that the write has made obsolete, so that its blobs may be freed. */
   readonly previous: StoredRow | undefined;
-  /** A concurrent write replaced this one before it was stored. `previous` is then its own row. */
+  /**
+   * A concurrent write replaced this write before it was stored. `previous` is then this write's
+   * own row.
+   */
   readonly isReplaced?: true;
   /** The reply was lost, or the replicas differed. A live row may have been replaced. */
   readonly isPreviousUnknown?: true;
@@ -158,8 +165,8 @@ export interface ListRequest {
   readonly partition: string;
   readonly prefix?: string;
   /**
-   * Groups names by their prefix up to and including the delimiter. It is searched after `prefix`,
-   * and not after a NUL, which separates a name from its ID.
+   * Groups names by their prefix up to and including the delimiter. The delimiter is searched after
+   * `prefix`, and not after a NUL, which separates a name from its ID.
    */
   readonly delimiter?: string;
   /** Exclusive start (names > marker; in reverse, names < marker). */

@@ -18,7 +18,7 @@ export function waitingDevice(device: DeviceService, onRefusal: () => void): Dev
       return run(call, attempt + 1);
     });
   return {
-    // It tells a remote device, which gets shorter reads, from a local one.
+    // The contact tells a remote device, which gets shorter reads, from a local device.
     get contact() {
       return device.contact;
     },

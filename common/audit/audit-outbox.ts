@@ -29,7 +29,9 @@ const waitingMax = 10_000;
 /** The longest that a response waits for its record. */
 const waitMsMax = 3_000;
 const retries = { firstMs: 500, maxMs: 15_000 };
-/** Anybody can cause refusals, so their records, and routine ones, are limited in each minute. */
+/**
+ * Anybody can cause refusals, so their records, and routine records, are limited in each minute.
+ */
 export const limitedPerActorMax = 120;
 const limitedMax = 2_400;
 const windowMs = 60_000;
@@ -70,7 +72,7 @@ export class AuditOutbox implements AuditSink {
   private admit(record: AuditRecord): boolean {
     this.window ??= this.options.clock.after(windowMs, () => this.endWindow());
     const own = record.userId ?? record.from;
-    // Beyond the limit of all, new actors share one count, which bounds the maps.
+    // Beyond the limit for all actors together, new actors share one count, which bounds the maps.
     const actor = this.limited.has(own) || this.limitedCount < limitedMax ? own : '';
     const count = this.limited.get(actor) ?? 0;
     if (actor !== '' && count < limitedPerActorMax) {

@@ -24,7 +24,7 @@ export interface CgroupLimits {
   /** Processes and threads. */
   readonly tasks: number;
   readonly cpuPeriodUs?: number;
-  /** The weight among the groups of its family, from 2 to 262,144. */
+  /** The weight among the groups of the same family, from 2 to 262,144. */
   readonly cpuShares?: number;
 }
 
@@ -40,7 +40,10 @@ export const isUnified = (root = cgroupRoot): boolean =>
 const directoriesOf = (root: string, group: string): string[] =>
   (isUnified(root) ? [''] : controllers).map((hierarchy) => join(root, hierarchy, group));
 
-/** Creates the family's cgroup, or returns why it cannot. In a container only trying tells. */
+/**
+ * Creates the family's cgroup, or returns why it cannot. In a container only an attempt shows
+ * whether it can.
+ */
 export function cgroupProblem(family: CgroupFamily, root = cgroupRoot): string | undefined {
   const available = isUnified(root)
     ? fs.readFileSync(join(root, 'cgroup.controllers'), 'utf8').trim().split(' ')
@@ -64,7 +67,10 @@ export function cgroupProblem(family: CgroupFamily, root = cgroupRoot): string |
   }
 }
 
-/** With version 1, a container's runtime kills the processes that it finds in any of these. */
+/**
+ * With version 1, a container's runtime kills the processes that it finds in any of these
+ * hierarchies.
+ */
 function otherHierarchies(root: string): string[] {
   if (isUnified(root)) return [];
   const own = controllers.map((name) => fs.realpathSync(join(root, name)));
@@ -123,7 +129,7 @@ export class Cgroup {
     return this.read('pids', 'cgroup.procs').split('\n').includes(String(pid));
   }
 
-  /** How many of its processes the kernel has killed for lack of memory. */
+  /** How many of the group's processes the kernel has killed for lack of memory. */
   get oomKills(): number {
     const file = isUnified(this.root) ? 'memory.events' : 'memory.oom_control';
     return Number(/^oom_kill (\d+)/m.exec(this.read('memory', file))?.[1] ?? 0);
@@ -183,7 +189,7 @@ function writeLimits(root: string, group: string, limits: CgroupLimits): void {
   }
 }
 
-/** Jobs are too short for the scheduler to count, so all of a machine's share one limit. */
+/** Jobs are too short for the scheduler to count, so all jobs of a machine share one limit. */
 const jobsMemoryBytes = (): number => Math.max(2 ** 30, Math.floor(totalmem() / 4));
 
 let lastJob = 0;
@@ -202,7 +208,7 @@ export async function beginJob(limits: CgroupLimits): Promise<Job> {
     const [hierarchy, file] = isUnified() ? ['', 'max'] : ['memory', 'limit_in_bytes'];
     const family = join(cgroupRoot, hierarchy, 'pileus-jobs');
     fs.writeFileSync(join(family, `memory.${file}`), String(jobsMemoryBytes()));
-    // Those of processes that were killed.
+    // Removes the cgroups that killed processes have left.
     for (const name of fs.readdirSync(family))
       if (/^\d+-\d+$/.test(name) && startTimeOf(Number.parseInt(name, 10)) === undefined)
         await new Cgroup('jobs', name).remove(systemClock, 0);

@@ -7,7 +7,9 @@ const blockBytes = 65_536;
 /** Below this, the call costs more than the sum. A command with only short inputs loads nothing. */
 const isalBytesMin = 1024;
 
-/** `up` installs ISA-L while the cloud runs, so the search for it is repeated after this much. */
+/**
+ * `up` installs ISA-L while the cloud runs, so the search for it is repeated after this many bytes.
+ */
 const searchEveryBytes = 256 * 1024 * 1024;
 
 let isal: Crc32cOfBytes | undefined;

@@ -5,8 +5,8 @@
  *
  * 1. The register is added to the first bytes, and zeroes in front make whole vectors of 16 bytes.
  * 2. Subtracting a multiple of the polynomial keeps the CRC. With a sparse multiple, that removes
- *    the first vector by adding it to a few later ones, until `remainderBytes` are left.
- * 3. Those go through tables, eight bytes at a time.
+ *    the first vector by adding it to a few later vectors, until `remainderBytes` are left.
+ * 3. The remaining bytes go through tables, eight bytes at a time.
  */
 import { Buffer } from 'node:buffer';
 import {
@@ -20,7 +20,7 @@ import {
   wasmVector,
 } from '../webassembly.ts';
 
-/** Reflected. */
+/** The polynomial in reflected form. */
 const polynomial = 0x9a6c9329ac4bc9b5n;
 /**
  * x^213 plus each x^(213 - distance) is a multiple of the polynomial, found by a search for few
@@ -29,12 +29,12 @@ const polynomial = 0x9a6c9329ac4bc9b5n;
 const distances = [45, 54, 61, 73, 74, 120, 145, 159, 161, 162, 191, 213];
 const vectorBytes = 16;
 const remainderBytes = vectorBytes * Math.max(...distances);
-/** So that the copy stays in the CPU cache. */
+/** Small enough for the copy to stay in the CPU cache. */
 const sliceBytes = 256 * 1024;
 
 const tableBytes = 8 * 256;
 const remainderAt = 8 * tableBytes;
-/** The `remainderBytes` before it stay zero. */
+/** The `remainderBytes` before the input stay zero. */
 const inputAt = remainderAt + 2 * remainderBytes + vectorBytes;
 
 let engine: ReturnType<typeof loadEngine> | undefined;

@@ -93,7 +93,7 @@ export async function* decrypt(
     ];
     const message = Buffer.concat(parts);
     let plain = key && decryptGcm(key, message, head);
-    // One after another, since each derivation takes time and memory.
+    // The passphrases are tried one at a time, since each derivation takes time and memory.
     for (const passphrase of index === 0 ? passphrases : []) {
       key = await keyOf(passphrase, salt, cost);
       plain = decryptGcm(key, message, head);

@@ -3,11 +3,11 @@ import { hkdfSync } from 'node:crypto';
 import type { Random } from '../random.ts';
 import { decryptGcm, encryptGcm, gcmNonceBytes } from './aes-gcm.ts';
 
-/** The present master key, and then all former ones. */
+/** The present master key, and then all former keys. */
 export type KeyChain = readonly [Buffer, ...Buffer[]];
 
 export interface MasterKeys {
-  /** Unless `fresh`, it may be a second old. A key is always the same object. */
+  /** Unless `fresh`, the chain may be a second old. A key is always the same object. */
   chain(age?: 'fresh'): KeyChain;
 }
 
@@ -17,7 +17,9 @@ export type MasterSecret = Buffer | MasterKeys;
 export const chainOf = (secret: MasterSecret, age?: 'fresh'): KeyChain =>
   'chain' in secret ? secret.chain(age) : [secret];
 
-/** `server/data-plane/keys/sealed-rows.ts` must say where each is stored. */
+/**
+ * `server/data-plane/keys/sealed-rows.ts` must say where the secrets of each purpose are stored.
+ */
 export type SealPurpose =
   | 'object keys'
   | 'volume keys'

@@ -10,7 +10,10 @@ export function encodeCheckedJson(format: string, value: object): Buffer {
   return Buffer.from(`${headerOf(format, body)}${body}`);
 }
 
-/** Undefined if the file is damaged or has another format. The checksum vouches for its type. */
+/**
+ * Undefined if the file is damaged or has another format. The checksum vouches for the value's
+ * type.
+ */
 export function decodeCheckedJson<Value>(format: string, bytes: Buffer): Value | undefined {
   const text = bytes.toString();
   const body = text.slice(text.indexOf('\n') + 1);

@@ -7,7 +7,7 @@ import { readSmallFile } from './operator-file.ts';
 interface Block {
   readonly label: string | undefined;
   readonly der: Buffer;
-  /** It has the header lines of OpenSSL's older encryption. */
+  /** The block has the header lines of OpenSSL's older encryption. */
   readonly hasHeaders?: boolean;
 }
 
@@ -49,7 +49,10 @@ export function readPrivateKey(path: string): KeyObject {
   throw refusal(path, 'is damaged: its private key cannot be decoded. Copy the file again');
 }
 
-/** It begins with the object identifier of a PKCS #5 or PKCS #12 encryption scheme. */
+/**
+ * An encrypted PKCS #8 key begins with the object identifier of a PKCS #5 or PKCS #12 encryption
+ * scheme.
+ */
 const isEncryptedPkcs8 = (der: Buffer): boolean =>
   /^30(?:..){1,3}30(?:..){1,2}06..2a864886f70d01(?:05|0c)/.test(der.toString('hex', 0, 24));
 

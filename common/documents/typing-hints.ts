@@ -11,7 +11,7 @@ const traces: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [/^ *\t[ \t]*[^\s#]/, 'is indented with a tab: use spaces'],
 ];
 
-/** They occur near the start of a line. The limit keeps the patterns fast. */
+/** These characters occur near the start of a line. The limit keeps the patterns fast. */
 const lineLengthMax = 200;
 
 /** A sentence with a leading space about the first such character, or ''. Quotes no content. */

@@ -6,7 +6,7 @@
  *  3. `download` waits for the certificate. It needs only the order's URL, so a later process can
  *     do it.
  *
- * A short `Retry-After` is waited for here. A longer one ends the call, and is passed on as the
+ * A short `Retry-After` is waited for here. A longer delay ends the call, and is passed on as the
  * fact `retryAfterMs`.
  */
 import { createPublicKey, type KeyObject } from 'node:crypto';
@@ -106,7 +106,7 @@ export class AcmeClient {
     const renewal = renewalInfo === undefined ? undefined : replaces;
     const created = await this.post(newOrder, { identifiers, replaces: renewal }).catch(
       (error: unknown) => {
-        // It may have been replaced already, or belong to another account.
+        // The certificate may have been replaced already, or belong to another account.
         if (renewal === undefined || !isFailure(error, 'denied')) throw error;
         return this.post(newOrder, { identifiers });
       },
@@ -121,7 +121,7 @@ export class AcmeClient {
     await this.post(order.finalize, { csr: csr.toString('base64url') });
   }
 
-  /** The certificate chain as PEM. Fails `denied` when this order will never have one. */
+  /** The certificate chain as PEM. Fails `denied` when this order will never have a certificate. */
   async download(orderUrl: string): Promise<string> {
     const { certificate } = parsed(IssuedOrder, await this.poll(orderUrl, 'processing', 'valid'));
     return (await this.post(certificate)).text;

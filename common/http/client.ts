@@ -1,4 +1,4 @@
-/** The client of a request: the connection's peer, or the one that a trusted proxy names. */
+/** The client of a request: the connection's peer, or the client that a trusted proxy names. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
 export interface HttpClient {
@@ -46,7 +46,7 @@ export const withoutHeaders = (
 ): string[] =>
   rawHeaders.filter((_, at) => !names.has(rawHeaders[at - (at % 2)]?.toLowerCase() ?? ''));
 
-/** Whether a client's address is of this machine: loopback, or the one that it connected to. */
+/** Whether a client's address is of this machine: loopback, or the address that it connected to. */
 export const isThisMachine = (
   address: string | undefined,
   { localAddress }: { readonly localAddress?: string | undefined },

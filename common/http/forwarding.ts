@@ -29,7 +29,7 @@ export class Forwarder {
   private readonly path: string | undefined;
   private readonly agents = new WeakMap<object, Agent>();
 
-  /** `to` is the path of a unix socket, or opens a stream that leads to one. */
+  /** `to` is the path of a unix socket, or opens a stream that leads to such a socket. */
   constructor(to: string | (() => Promise<Duplex>), net: Net = systemNet) {
     this.path = typeof to === 'string' ? to : undefined;
     this.dial =
@@ -152,7 +152,7 @@ function headersOf(request: IncomingMessage): string[] {
   return [originHeader, origin, ...host, ...withoutHeaders(rawHeaders, notForwarded)];
 }
 
-/** Node's client would send a request without a body as a chunked one. */
+/** Node's client would send a request without a body as a chunked request. */
 function framingOf({ method, headers }: IncomingMessage): string[] {
   const isFramed = 'content-length' in headers || 'transfer-encoding' in headers;
   const isBodiless = ['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE'].includes(method ?? '');
@@ -172,8 +172,8 @@ function relay(answer: IncomingMessage, response: ServerResponse): void {
 export type HttpTarget = Pick<Forwarder, 'request' | 'upgrade'>;
 
 export interface HttpRoute {
-  /** Undefined unless it is known to be listening. */
+  /** Undefined unless the target is known to be listening. */
   find(): HttpTarget | undefined;
-  /** Waits until it listens, and fails after a time limit. */
+  /** Waits until the target listens, and fails after a time limit. */
   get(hasLeft: () => boolean, request?: IncomingMessage): Promise<HttpTarget>;
 }

@@ -37,7 +37,7 @@ const malformedAnswers: Readonly<Record<string, readonly [number, string]>> = {
   ERR_HTTP_REQUEST_TIMEOUT: [408, 'The request did not arrive in time. Send it again'],
 };
 
-/** As Node's own answer, but with a body. */
+/** Responds as Node would, but with a body. */
 function refuseMalformed(error: NodeJS.ErrnoException, socket: Duplex): void {
   const [code, message] = malformedAnswers[error.code ?? ''] ?? [
     400,
@@ -46,7 +46,7 @@ function refuseMalformed(error: NodeJS.ErrnoException, socket: Duplex): void {
   const title = http.STATUS_CODES[code];
   const body = JSON.stringify({ error: { code, title, message } });
   const head = `HTTP/1.1 ${code} ${title}\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\nConnection: close`;
-  // It must not land inside a response that has begun.
+  // The error response must not land inside a response that has begun.
   const isAnswering = Reflect.get(socket, '_httpMessage')?.headersSent === true;
   if (socket.writable && !isAnswering) socket.write(`${head}\r\n\r\n${body}`);
   socket.destroy();
@@ -77,7 +77,7 @@ export function resolveClient(
     forwardedClients.set(request, proxies.resolve(request, clientOf(request)));
 }
 
-/** Call it after the server's own connection listeners are in place. */
+/** Call this after the server's own connection listeners are in place. */
 export function prepareConnections(server: http.Server, proxies?: TrustedProxies): void {
   // A client that has closed its sending side still gets its responses (§9.6).
   Object.assign(server, { httpAllowHalfOpen: true });

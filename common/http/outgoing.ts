@@ -20,7 +20,7 @@ export interface Route {
 }
 
 export interface ClientOptions extends Route, Omit<Agent.Options, 'connect'> {
-  /** Its `ca` replaces the machine's CAs. */
+  /** A `ca` in these options replaces the machine's CAs. */
   readonly connect?: Partial<buildConnector.BuildOptions & ConnectionOptions>;
 }
 
@@ -129,7 +129,7 @@ export function dispatcherFor(url: string, route: Route = {}): Promise<Dispatche
   if (client === undefined) {
     client = openClient(url, route);
     shared.set(key, client);
-    // The caller gets the failure. The next one reads the CA file again.
+    // The caller gets the failure. The next caller reads the CA file again.
     client.catch(() => shared.delete(key));
   }
   return client;

@@ -122,7 +122,7 @@ export function signS3<Method extends S3Request['method']>(
       ...headers,
       ...(stream && { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' }),
     },
-    // A proxy in front of the store may rewrite it.
+    // A proxy in front of the store may rewrite this header.
     extraHeadersToIgnore: { 'accept-encoding': true },
   };
   const signed = aws4.sign(signable, {

@@ -10,9 +10,9 @@ interface ListedObject {
   readonly name: string;
   readonly prefix?: undefined;
   readonly size: number;
-  /** As the store sent it. */
+  /** The ETag as the store sent it. */
   readonly etag: string;
-  /** NaN if the store sent none. Versions always have one. */
+  /** NaN if the store sent no time. Versions always have a time. */
   readonly modifiedUs: number;
   readonly versionId: string;
   readonly isLatest: boolean;
@@ -22,9 +22,9 @@ interface ListedObject {
 export type ListedEntry = ListedObject | { readonly name?: undefined; readonly prefix: string };
 
 export interface ListingPage {
-  /** By name, and for each name the newest first, in whatever order the store sent them. */
+  /** Sorted by name, and for each name the newest first, in whatever order the store sent them. */
   readonly entries: readonly ListedEntry[];
-  /** A key that the store listed after a greater one. */
+  /** A key that the store listed after a greater key. */
   readonly misplaced: string | undefined;
   /** Requests the next page. */
   readonly next: Query | undefined;

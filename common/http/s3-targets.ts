@@ -35,7 +35,7 @@ const OfBackups = Type.Object(
 export type BackupTarget = Static<typeof OfBackups>;
 export type BackupTargets = Readonly<Record<string, BackupTarget>>;
 
-/** Empty if the file is absent. It holds keys, so it is refused if others can read it. */
+/** Empty if the file is absent. The file holds keys, so it is refused if others can read it. */
 const readerOf =
   (target: typeof Target | typeof OfBackups, more: string) =>
   (path: string): BackupTargets =>

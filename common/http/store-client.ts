@@ -58,7 +58,7 @@ export async function retryRequest<Response extends StoreResponse>(
 ): Promise<Response> {
   const { clock } = retries;
   const startedMs = clock.monotonicMs();
-  /** Of the latest attempt; undefined if that attempt threw. */
+  /** The response of the latest attempt; undefined if that attempt threw. */
   let response: Response | undefined;
   const transient = new Error('The store sent a transient error');
   const requestedMs = () => (response && parseRetryAfterMs(response.headers)) ?? 0;

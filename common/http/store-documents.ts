@@ -40,7 +40,7 @@ export function rootOf(body: Buffer, name: string): Element {
   return root;
 }
 
-/** NaN if it is no time. Swift's times have microseconds and no zone. */
+/** NaN if the text is not a time. Swift's times have microseconds and no zone. */
 export function parseStoreTimeUs(time: string): number {
   const [, seconds, fraction = '', zone] = /^(\d{4}-.+T[\d:]{8})(?:\.(\d+))?(.*)$/.exec(time) ?? [];
   const ms = Date.parse(seconds === undefined ? time : seconds + (zone || 'Z'));

@@ -23,7 +23,7 @@ const proxyRemedy = (status: number): string =>
     ? "Give the proxy's user and password in http_proxy and https_proxy"
     : 'Allow the store at the proxy, or list its host name or address in no_proxy, which takes no networks';
 
-/** For a request that got no response. It continues "Cannot reach STORE: ". */
+/** Explains why a request got no response. The text continues "Cannot reach STORE: ". */
 export function whyUnreachable(error: unknown): string {
   const code = error instanceof Error ? String(Reflect.get(error, 'code')) : '';
   const tunnel = /^Proxy response \((\d+)\)/.exec(messageOf(error))?.[1];

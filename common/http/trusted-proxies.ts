@@ -96,7 +96,7 @@ function forwardedHops(headers: IncomingHttpHeaders): Hops {
   };
 }
 
-/** Without brackets and port. */
+/** The address without brackets and port. */
 function addressIn(node: string): string {
   const address = (/^\[([^\]]+)\]/.exec(node) ?? /^([\d.]+):\w+$/.exec(node))?.[1] ?? node;
   return isIP(address) === 0 ? unknownAddress : address.replace(/^::ffff:(?=\d+\.)/i, '');

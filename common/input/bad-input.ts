@@ -1,4 +1,7 @@
-/** How a parser of typed text refuses it. The caller adds the name of the option or setting. */
+/**
+ * The failure with which a parser refuses typed text. The caller adds the name of the option or
+ * setting.
+ */
 import { Failure } from '../failure.ts';
 
 /** `cause` is a clause such as "expected a number". It quotes no text that may hold a secret. */

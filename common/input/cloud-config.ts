@@ -27,7 +27,7 @@ export const cloudInitStart =
 
 export const isGzip = (bytes: Buffer): boolean => bytes[0] === 0x1f && bytes[1] === 0x8b;
 
-/** The cause and the remedy. They quote no content, which may be secret. */
+/** The cause and the remedy. The texts quote no content, which may be secret. */
 export function findUserDataProblem(data: Buffer): string | undefined {
   let bytes = data;
   try {

@@ -1,5 +1,5 @@
 /**
- * Passwords and passphrases as people save them. A new one is exactly what its owner sees and
+ * Passwords and passphrases as people save them. A new secret is exactly what its owner sees and
  * would type, since a difference shows only when it is needed. Errors quote no secret.
  */
 import { Failure } from '../failure.ts';

@@ -32,7 +32,7 @@ export function parseTime(text: string, nowMs: number, direction: 'past' | 'futu
   return Math.floor(isPast ? nowMs - spanMs : nowMs + spanMs);
 }
 
-/** Milliseconds since 1970. A date without a zone is in this machine's. */
+/** Milliseconds since 1970. A date without a zone is in this machine's zone. */
 export function parseDate(text: string, otherForms = ''): number {
   const atMs = dateOf(text.trim());
   if (Number.isNaN(atMs)) throw badInput(`expected a date such as ${example}${otherForms}`);

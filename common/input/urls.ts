@@ -1,4 +1,6 @@
-/** URLs and origins as people type them. A refusal quotes none, since it may hold a password. */
+/**
+ * URLs and origins as people type them. A refusal quotes no URL, since a URL may hold a password.
+ */
 import { badInput } from './bad-input.ts';
 
 /** `URL` alone reads `localhost:9090` as an address with the scheme `localhost`. */

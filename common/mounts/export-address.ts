@@ -3,9 +3,12 @@ import { Failure } from '../failure.ts';
 
 export interface ExportAddress {
   readonly uri: string;
-  /** For `nbds://`: `IDENTITY:KEY`. */
+  /** The pre-shared key for `nbds://`: `IDENTITY:KEY`. */
   readonly psk?: string | undefined;
-  /** Gateways that serve it too, as `HOST:PORT`. They are tried in order, before the URI's. */
+  /**
+   * Gateways that serve the export too, as `HOST:PORT`. They are tried in order, before the URI's
+   * gateway.
+   */
   readonly addresses?: readonly string[] | undefined;
 }
 
@@ -32,7 +35,7 @@ export function parseAddress(text: string): ExportAddress {
   );
 }
 
-/** Each once, as `HOST:PORT`, in the order in which they are tried. */
+/** Each gateway once, as `HOST:PORT`, in the order in which they are tried. */
 export const gatewaysOf = ({ uri, addresses = [] }: ExportAddress): string[] => [
   ...new Set([...addresses, new URL(uri).host]),
 ];
@@ -47,7 +50,7 @@ export function uriSeenFrom(apiUrl: string, uri: string): string {
 export const exportNameOf = ({ uri }: ExportAddress): string =>
   decodeURIComponent(new URL(uri).pathname.slice(1));
 
-/** An export's name begins with it. */
+/** An export's name begins with its volume's ID. */
 export const volumeIdOf = (address: ExportAddress): string =>
   exportNameOf(address).replace(/\..*/, '');
 

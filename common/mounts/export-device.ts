@@ -59,23 +59,23 @@ export class ExportDevice {
     return this.link.source?.readOnly === true;
   }
 
-  /** Whether it has grown since it was attached. */
+  /** Whether the device has grown since it was attached. */
   get hasGrown(): boolean {
     return fs.existsSync(join(this.folder, 'grown'));
   }
 
-  /** All its I/O fails, until it is detached and attached again. */
+  /** Whether all I/O of the device fails, until it is detached and attached again. */
   get isDead(): boolean {
     return !this.hasDaemons || hasFailed(this.link.status);
   }
 
-  /** Why its I/O waits or fails, as a clause. It does not touch the device. */
+  /** Why the device's I/O waits or fails, as a clause. This does not touch the device. */
   get problem(): string | undefined {
     if (!this.hasDaemons) return 'its helper processes have ended';
     return this.link.problem;
   }
 
-  /** Its `problem`, if that makes its I/O wait and not fail. */
+  /** The device's `problem`, if that makes its I/O wait and not fail. */
   get whyWaiting(): string | undefined {
     return this.path === undefined || this.isDead ? undefined : this.problem;
   }
@@ -107,7 +107,7 @@ export class ExportDevice {
     }
   }
 
-  /** Whether it works, and has this export with this secret. */
+  /** Whether the device works, and has this export with this secret. */
   serves(source: DeviceSource): boolean {
     const known = this.link.source;
     return !this.isDead && (known === undefined || isSameExport(known, source));
@@ -122,7 +122,7 @@ export class ExportDevice {
     this.link.write('source', { ...known, uri: source.uri, addresses: source.addresses });
   }
 
-  /** By the gateway's block status. */
+  /** Whether the volume has no data, according to the gateway's block status. */
   async isUnwritten(): Promise<boolean> {
     const { source, status } = this.link;
     if (source === undefined || status === undefined || this.problem !== undefined)
@@ -161,7 +161,8 @@ export class ExportDevice {
 
   /**
    * Undoes whatever part of `attach` has happened. A device in use stays, unless an option is set.
-   * Only `force` drops the link's unflushed writes. A refusal for them leaves the device dead.
+   * Only `force` drops the link's unflushed writes. A refusal because of such writes leaves the
+   * device dead.
    */
   async detach({ force = false, evenInUse = false } = {}): Promise<void> {
     if (!fs.existsSync(this.folder)) return;
@@ -179,7 +180,7 @@ export class ExportDevice {
     fs.rmSync(this.folder, { recursive: true });
   }
 
-  /** `path`, for a caller that has attached it. */
+  /** `path`, for a caller that has attached the device. */
   get attached(): string {
     const { path } = this;
     assert(path !== undefined, 'the device is attached');

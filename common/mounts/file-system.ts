@@ -23,7 +23,7 @@ const formatters = {
     ...['-E', 'nodiscard,lazy_itable_init=1,lazy_journal_init=1'],
   ],
   xfs: async () => {
-    // It refuses a feature that it does not know, even to turn it off.
+    // The formatter refuses a feature that it does not know, even to turn it off.
     const { stderr: usage } = await tryTool(['mkfs.xfs']);
     const known = Object.entries(laterXfsFeatures).filter(([name]) => usage.includes(`${name}=`));
     return ['mkfs.xfs', '-qfK', ...known.flatMap(([name, section]) => [section, `${name}=0`])];
@@ -43,7 +43,7 @@ export async function ensureFileSystem(
   wanted: keyof typeof formatters = 'ext4',
   { mayFormat = true } = {},
 ): Promise<{ readonly type: string; readonly isNew: boolean }> {
-  // It exists from the proof that the volume is empty until the file system is complete.
+  // The marker exists from the proof that the volume is empty until the file system is complete.
   const marker = join(device.folder, 'formatting');
   if (!mayFormat || !fs.existsSync(marker)) {
     const type = await probe(device, 'TYPE');
@@ -66,7 +66,7 @@ export async function ensureFileSystem(
 export async function checkFileSystem(device: ExportDevice, type: string) {
   if (!isExt(type)) return undefined;
   const { status, stdout, failure } = await tryTool(['e2fsck', '-p', device.attached], waiting);
-  // 1 and 2 report corrected errors, and 4 others.
+  // The exit statuses 1 and 2 report corrected errors, and 4 reports uncorrected errors.
   if (failure !== undefined && (status === undefined || status >= 8)) throw failure;
   return Number(status) >= 4 ? stdout.trim().split('\n').slice(-5).join(' ') : undefined;
 }
@@ -86,7 +86,7 @@ export async function mountFileSystem(device: ExportDevice, folder: string, term
 
 export const mountedDevice = (folder: string): string | undefined => mountOn(folder)?.device;
 
-/** The kernel mounts these read-only, whatever the options say. */
+/** The kernel mounts these types read-only, whatever the options say. */
 export const hasReadOnlyType = (folder: string): boolean =>
   ['squashfs', 'erofs', 'iso9660', 'cramfs', 'romfs'].includes(mountOn(folder)?.type ?? '');
 

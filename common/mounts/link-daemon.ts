@@ -1,4 +1,4 @@
-/** Starts and stops the link of one folder. It outlives this process, and serves `socket`. */
+/** Starts and stops the link of one folder. The link outlives this process, and serves `socket`. */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -14,7 +14,7 @@ import { LinkFiles } from './link/link-files.ts';
 
 const linkMain = new URL('./link/link-main.ts', import.meta.url);
 const linkFlags = ['--disable-warning=ExperimentalWarning', '--max-semi-space-size=2'];
-/** Of the link, and of the tools that format and grow a file system. */
+/** The limits of the link, and of the tools that format and grow a file system. */
 const limits = { memoryBytes: 2 ** 30, cpus: 2, tasks: 256 } as const;
 const stopMs = 5_000;
 
@@ -67,7 +67,8 @@ export class LinkDaemon extends LinkFiles {
 
   /**
    * Without `force`, the gateway learns that its client has stopped, and the call fails while the
-   * link cannot store its unflushed writes. The link then keeps trying, and exits when it has.
+   * link cannot store its unflushed writes. The link then keeps trying, and exits once it has
+   * stored them.
    */
   async stop({ force = false } = {}): Promise<void> {
     if (!force) await this.leave();

@@ -3,7 +3,7 @@ import type { Writable } from 'node:stream';
 import { findKoffi } from './koffi.ts';
 
 const [levelTcp, optionInfo] = [6, 11];
-/** Of `tcpi_bytes_acked` in `struct tcp_info`. */
+/** The offset of `tcpi_bytes_acked` in `struct tcp_info`. */
 const offset = 120;
 let getsockopt: ((...values: unknown[]) => unknown) | undefined;
 

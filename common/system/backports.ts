@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { runToolSync } from './tools.ts';
 
-/** Each with the dependencies that must come from there too. */
+/** Each package is listed with the dependencies that must come from there too. */
 const backported = new Map([['suricata', ['suricata', 'libhtp2']]]);
 const suite = 'bookworm-backports';
 const sourcesFile = '/etc/apt/sources.list.d/pileus-backports.list';

@@ -1,6 +1,6 @@
 /**
  * Reads what the page cache has without waiting for a disk, through koffi, since Node offers
- * neither call. `preadv2` with `RWF_NOWAIT` waits for no page. But for a missing one it may start
+ * neither call. `preadv2` with `RWF_NOWAIT` waits for no page. But for a missing page it may start
  * readahead, which waits for extent metadata and for space in the disk's queue. So `cachestat`
  * (Linux 6.5) is asked first.
  */

@@ -81,7 +81,8 @@ export class ChildDaemon {
 
   private start({ command, env }: DaemonCommand): void {
     const { name, pidFile, logFile, clock, log } = this.parts;
-    // It gets its own session, so that Ctrl-C in a terminal does not stop daemons out of order.
+    // The daemon gets its own session, so that Ctrl-C in a terminal does not stop daemons out of
+    // order.
     const child = startDaemon(command, {
       pidFile,
       logFile,

@@ -22,7 +22,7 @@ export interface DaemonOptions {
   readonly env?: NodeJS.ProcessEnv;
   /** `log` appends to `logFile`. By default the output goes there, and the input is empty. */
   readonly stdio?: readonly ('ignore' | 'pipe' | 'log' | number)[];
-  /** Without it, the output is discarded. */
+  /** Without a log file, the output is discarded. */
   readonly logFile?: string;
 }
 

@@ -4,7 +4,10 @@ import { Failure } from '../failure.ts';
 import { ifThere } from '../if-there.ts';
 import { openDescriptor } from './descriptor.ts';
 
-/** QEMU locks the byte 100 + N of an image while it has permission N, and 1 is that to write. */
+/**
+ * QEMU locks the byte 100 + N of an image while it has permission N, and permission 1 is the one to
+ * write.
+ */
 const writeLockByte = 101;
 
 /**
@@ -31,7 +34,7 @@ const inUse = (path: string, what: string): Failure =>
     `The file ${path} ${what}, so a copy would lack data. Shut its guest down, or stop its other writer, and try again`,
   );
 
-/** Node.js cannot ask for a lock, so this reads the kernel's list, which has only local ones. */
+/** Node.js cannot ask for a lock, so this reads the kernel's list, which has only local locks. */
 function isLockedForWriting(path: string, { dev, ino }: fs.BigIntStats): boolean {
   const locks = ifThere(() => fs.readFileSync('/proc/locks', 'utf8')) ?? '';
   const pattern = new RegExp(

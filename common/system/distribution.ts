@@ -131,7 +131,7 @@ const debian: DistributionFamily = {
     `cp ${file} /usr/local/share/ca-certificates/pileus.crt && update-ca-certificates`,
 };
 
-/** Its kernel modules are compressed with zstd. */
+/** Ubuntu's kernel modules are compressed with zstd. */
 const ubuntu: DistributionFamily = {
   ...debian,
   packages: { ...debian.packages, guest: [...debian.packages.guest, 'zstd'] },

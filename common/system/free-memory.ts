@@ -8,7 +8,7 @@ export function returnFreeMemory(): void {
   mallocTrim?.(0);
 }
 
-/** musl has none, and returns memory by itself. */
+/** musl has no `malloc_trim`, and returns memory by itself. */
 function findMallocTrim() {
   const library = findKoffi()?.load(null);
   try {

@@ -3,8 +3,8 @@
  * heap grows, so garbage would otherwise make up a third of an idle cloud's memory.
  *
  * 1. Every `checkMs` the CPU time since the previous check is measured.
- * 2. From the second idle check on, each shrinks the buffer pools, and the caches if
- *    `shrinksCaches` is set. A single one may be a pause between two transfers.
+ * 2. From the second idle check on, each check shrinks the buffer pools, and the caches if
+ *    `shrinksCaches` is set. A single idle check may be a pause between two transfers.
  * 3. The second idle check collects the heap (289 → 205 MB, in 0.2 s of CPU time). Later garbage
  *    causes further collections, at doubling intervals.
  * 4. By the next check V8's threads have freed the buffers, and the C library's heap is trimmed.
@@ -22,7 +22,7 @@ import { returnFreeMemory } from './free-memory.ts';
 
 const checkMs = 10_000;
 const quietChecks = 2;
-/** Of one core. An idle cloud uses 1-3 %, and a cluster's controller up to twice that. */
+/** A share of one core. An idle cloud uses 1-3 %, and a cluster's controller up to twice that. */
 const busyShare = 0.1;
 /** The CPU time that counts as a load. The end of a start takes less. */
 const loadMsMin = 5000;
@@ -53,7 +53,7 @@ export class IdleMemory {
   private shrunkBytes = 0;
   /** The CPU time of the busy checks since memory was last released. */
   private loadMs = 0;
-  /** The idle checks since the last busy one. `quiet` leaves out those of the pause. */
+  /** The idle checks since the last busy check. `quiet` leaves out the checks during the pause. */
   private idleChecks = 0;
 
   constructor(parts: IdleMemoryParts) {
@@ -133,7 +133,7 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
   });
 }
 
-/** Of all threads. */
+/** The processor time of all threads. */
 export function processCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

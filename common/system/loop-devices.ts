@@ -9,7 +9,10 @@ import { loadKoffi } from './koffi.ts';
 /** The device is unused, or was detached after its attribute had been looked up. */
 const detachedCodes = ['ENOENT', 'ENXIO', 'ENODEV'];
 
-/** The paths of the devices whose backing file `isWanted` accepts. It touches neither. */
+/**
+ * The paths of the devices whose backing file `isWanted` accepts. Neither the devices nor the files
+ * are accessed.
+ */
 export function loopDevicesOn(isWanted: (backingFile: string) => boolean): string[] {
   return fs.readdirSync('/sys/block').flatMap((name) => {
     const file = attributeOf(name, 'backing_file');

@@ -1,7 +1,8 @@
 /**
  * An NBD export as a regular file, for programs that do not speak NBD: nbdfuse →
  * qemu-storage-daemon → the server. nbdfuse turns fsync into FLUSH and hole punching into TRIM.
- * QEMU reconnects and resends requests. Both outlive this process, unless it says otherwise.
+ * QEMU reconnects and resends requests. Both daemons outlive this process, unless the caller asks
+ * otherwise.
  *
  * Only child processes may touch the file: this process may be the NBD server, and would wait for
  * itself.
@@ -28,7 +29,9 @@ export interface NbdExport {
   readonly readOnly: boolean;
   /** The file accepts writes, and keeps them in its folder until it is closed. */
   readonly overlay?: boolean;
-  /** The socket serves it under the empty name and never disconnects, so QEMU is left out. */
+  /**
+   * The socket serves the export under the empty name and never disconnects, so QEMU is left out.
+   */
   readonly isLasting?: boolean;
 }
 
@@ -38,7 +41,9 @@ const reconnectS = 3_600;
 const openMs = 60_000;
 const leaveMs = 5_000;
 const daemons = ['nbdfuse', 'qemu-storage-daemon'] as const;
-/** Of both daemons. QEMU holds up to 16 requests, and FUSE sends at most 1 MiB in one. */
+/**
+ * The limits of both daemons. QEMU holds up to 16 requests, and FUSE sends at most 1 MiB in one.
+ */
 const limits = { memoryBytes: 512 * 2 ** 20, cpus: 2, tasks: 256 } as const;
 
 export class NbdFile {
@@ -79,7 +84,7 @@ export class NbdFile {
     return this.begin(source, async () => {});
   }
 
-  /** The loop devices on the file, or on `device`. It does not touch either. */
+  /** The loop devices on the file, or on `device`. Neither the file nor the device is accessed. */
   loopDevices(device?: string): string[] {
     return loopDevicesOn(
       (file) => file.startsWith(`${this.folder}/`) || (!!device && file === device),
@@ -91,7 +96,9 @@ export class NbdFile {
     for (const name of daemons) signalProcess(join(this.folder, name), 'SIGKILL');
   }
 
-  /** Lets QEMU tell the server that its client has stopped. It gives up if that is unreachable. */
+  /**
+   * Lets QEMU tell the server that its client has stopped. Gives up if the server is unreachable.
+   */
   async leave(): Promise<void> {
     signalProcess(join(this.folder, 'nbdfuse'), 'SIGKILL');
     signalProcess(join(this.folder, 'qemu-storage-daemon'), 'SIGTERM');
@@ -102,7 +109,7 @@ export class NbdFile {
   async close(): Promise<void> {
     if (!fs.existsSync(this.folder)) return;
     this.disconnect();
-    // It may not be mounted. If it stays mounted, the removal fails.
+    // The file may be unmounted already. If it stays mounted, the removal fails.
     await runScript('umount -lc "$folder/mount" || true; rm -rf --one-file-system "$folder"', {
       env: { folder: this.folder },
     });
@@ -131,7 +138,7 @@ export class NbdFile {
       '--nbd-server=addr.type=unix,addr.path=socket',
     ]);
     if (stdin === null || stdout === null) throw this.failure();
-    // Its early exit also ends its output, and is reported below.
+    // The daemon's early exit also ends its output, and is reported below.
     stdin.on('error', () => stdin.destroy());
     const lines = createInterface({ input: stdout })[Symbol.asyncIterator]();
     const answer = async (): Promise<unknown> => {

@@ -98,7 +98,7 @@ export async function installPackages(
   }
 }
 
-/** Also installs ISA-L. Its failure only goes to `onOptionalFailure`. */
+/** Also installs ISA-L. A failure to install ISA-L only goes to `onOptionalFailure`. */
 export async function installServerPackages(
   onOptionalFailure: (error: unknown) => void,
   signal?: AbortSignal,

@@ -19,7 +19,7 @@ export function addProcessMetrics(register: Registry, prefix: string, log?: Logg
   const lag = monitorEventLoopDelay({ resolution: sampleMs });
   const named = (suffix: string) =>
     register.getSingleMetric(`${prefix}nodejs_eventloop_lag${suffix}_seconds`);
-  // The `collect` of this metric sets those of the statistics too.
+  // The `collect` of this metric also sets the metrics of the statistics.
   const first = named('') as unknown as { collect(): void };
   const collect = first.collect.bind(first);
   first.collect = () => {
@@ -35,7 +35,7 @@ export function addProcessMetrics(register: Registry, prefix: string, log?: Logg
     const { utilization } = performance.eventLoopUtilization(before);
     before = performance.eventLoopUtilization();
     if (log?.idleness?.isIdle === true && utilization < idleUtilizationMax) lag.disable();
-    // Otherwise the first sample would span the rest.
+    // Otherwise the first sample would span the pause.
     else if (lag.enable()) lag.reset();
     if (log?.idleness !== undefined) pollAfter({ clock: systemClock, log }, idleCheckMs, follow);
   };

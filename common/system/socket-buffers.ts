@@ -18,14 +18,17 @@ export function limitUnsentBytes(socket: Duplex, bytes: number): void {
   setOption(socket, notSentLowWater, bytes);
 }
 
-/** The result lets the kernel size the buffer again. */
+/** The returned function lets the kernel size the buffer again. */
 export function limitReceivedBytes(socket: Duplex, bytes: number): () => void {
   // The kernel doubles the value.
   setOption(socket, receiveBuffer, bytes / 2);
   return () => setOption(socket, bufferLock, 0);
 }
 
-/** For a socket with keepalive. Its probes alone would not end one with unacknowledged data. */
+/**
+ * For a socket with keepalive. Its probes alone would not end a connection with unacknowledged
+ * data.
+ */
 export function limitSilence(socket: Duplex, seconds: number): void {
   for (const option of [keepAliveIdle, keepAliveInterval])
     setOption(socket, option, Math.ceil(seconds / 6));

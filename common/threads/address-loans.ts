@@ -1,10 +1,10 @@
 /**
  * Lends large buffers to other threads by their address, without a copy. It needs koffi.
  *
- * 1. The lender holds the buffer under a number, and sends that with its address.
+ * 1. The lender holds the buffer under a number, and sends the number with the buffer's address.
  * 2. The borrower makes a view of the address, with an `ArrayBuffer` of its own, and lends it on as
  *    in `lent-buffers.ts`.
- * 3. When the view is given back its `ArrayBuffer` is detached. Then, or when that is
+ * 3. When the view is given back its `ArrayBuffer` is detached. Then, or when the `ArrayBuffer` is
  *    garbage-collected, the lender is told.
  *
  * Invariant: the lender holds the memory for as long as any view of it can be read in another
@@ -51,7 +51,7 @@ export class AddressLoans {
     return [...new Set([...this.held.all().values()].map(({ borrower }) => borrower))];
   }
 
-  /** Takes back what a thread had borrowed when it ended. */
+  /** Takes back the buffers that a thread still had on loan when it ended. */
   returnedBy(thread: number): void {
     for (const [id, { borrower }] of [...this.held.all()])
       if (borrower === thread) this.returned(id);

@@ -8,8 +8,8 @@
  *    length yet.
  * 3. A reader that has found nothing sets `asleep`. The first writer to clear it wakes the reader.
  *
- * Lengths are kept apart from the messages, so that no payload can be taken for one. A message that
- * starts near the end runs on into a spare area instead of wrapping around.
+ * Lengths are kept apart from the messages, so that no payload can be taken for a length. A message
+ * that starts near the end runs on into a spare area instead of wrapping around.
  */
 import { Buffer } from 'node:buffer';
 
@@ -40,7 +40,7 @@ export class Inbox {
     this.data = Buffer.from(memory, dataAt);
   }
 
-  /** Writes both as one message. False if that is too large, or the inbox is full. */
+  /** Writes both parts as one message. False if the message is too large, or the inbox is full. */
   tryWrite(first: Encoded, second?: Encoded): boolean {
     const bytes = first.length + (second?.length ?? 0);
     if (bytes > inboxMessageBytesMax) return false;
@@ -63,7 +63,7 @@ export class Inbox {
     if (Atomics.exchange(this.words, asleepAt, 0) === 1) Atomics.notify(this.words, asleepAt);
   }
 
-  /** Removes the next message, if there is one. `take` must copy what it keeps. */
+  /** Removes the next message, if there is one. `take` must copy the bytes that it keeps. */
   read(take: (data: Buffer, at: number) => void): boolean {
     const { words } = this;
     const head = Atomics.load(words, headAt);
@@ -76,7 +76,7 @@ export class Inbox {
     return true;
   }
 
-  /** Resolves at the next `wake`; undefined if a message waits. It keeps no thread alive. */
+  /** Resolves at the next `wake`; undefined if a message waits. The wait keeps no thread alive. */
   sleep(): Promise<unknown> | undefined {
     const { words } = this;
     Atomics.store(words, asleepAt, 1);

@@ -1,10 +1,12 @@
-/** Simulated worker threads within one thread. Messages are encoded as between real ones. */
+/** Simulated worker threads within one thread. Messages are encoded as between real threads. */
 import { Buffer } from 'node:buffer';
 import { giveBack } from '../lent-buffers.ts';
 import { MessageDecoder } from './message-codec.ts';
 import { ThreadCalls } from './thread-calls.ts';
 
-/** All are active at first. `delay` decides when a message arrives, and so in which order. */
+/**
+ * All threads are active at first. `delay` decides when a message arrives, and so in which order.
+ */
 export function memoryThreads(
   count: number,
   delay: (deliver: () => void) => void = queueMicrotask,

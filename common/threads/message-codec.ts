@@ -84,7 +84,8 @@ export class MessageEncoder {
     else bits = 256;
     this.length += text.length;
     if (bits < 256) return;
-    // Unlike UTF-8, it keeps lone surrogates, which the receiver must see in order to refuse them.
+    // Unlike UTF-8, UTF-16 keeps lone surrogates, which the receiver must see in order to refuse
+    // them.
     bytes[start] = tags.utf16;
     this.length = length + bytes.write(text, length, 'utf16le');
   }

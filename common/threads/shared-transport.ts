@@ -95,14 +95,16 @@ export class SharedTransport implements ThreadTransport {
     );
   }
 
-  /** After that thread has ended. */
+  /** Call after that thread has ended. */
   disconnect(thread: number): void {
     this.ports.get(thread)?.close();
     this.ports.delete(thread);
     this.loans?.returnedBy(thread);
   }
 
-  /** The threads that can read this one's memory. It must not end while there are any. */
+  /**
+   * The threads that can read this thread's memory. This thread must not end while there are any.
+   */
   get borrowers(): number[] {
     return this.loans?.borrowers ?? [];
   }

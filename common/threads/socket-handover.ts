@@ -15,8 +15,9 @@ let fcntl: ((...values: unknown[]) => unknown) | undefined;
 let socketpair: typeof fcntl;
 
 /**
- * Closes the socket in this thread without ending its connection, and returns a descriptor for
- * `new Socket({ fd })`. Undefined, with the socket untouched, if it has none or none is left.
+ * Closes the socket in this thread without ending its connection, and returns a descriptor for `new
+ * Socket({ fd })`. Undefined, with the socket untouched, if the socket has no descriptor or the
+ * process has none left.
  */
 export function detachSocket(socket: Socket): number | undefined {
   const copy = copyDescriptorOf(socket);
@@ -118,7 +119,8 @@ export class HandoverNet implements Net {
   async listen(server: Server, address: Address): Promise<void> {
     const key = renderAddress(address);
     this.servers.set(key, server);
-    // Without a handle, a server closes with its last connection. So it counts one more.
+    // Without a handle, a server closes with its last connection. So the server is made to count
+    // one extra connection.
     const close = server.close.bind(server);
     server.close = (closed) => {
       if (this.servers.get(key) === server && this.servers.delete(key)) countConnection(server, -1);

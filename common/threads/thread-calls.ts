@@ -21,7 +21,10 @@ export interface ThreadTransport {
   listen(receive: (message: unknown) => void): void;
 }
 
-/** Should give back its arguments' buffers. Those of its result are given back once sent. */
+/**
+ * A handler should give back its arguments' buffers. The buffers of its result are given back once
+ * sent.
+ */
 type Handler = (...values: never[]) => unknown;
 
 const [requested, answered, failed] = [0, 1, 2] as const;

@@ -51,7 +51,7 @@ export function resumeAfter(lineage: Lineage, lost: Position, run: string): Line
 
 /**
  * Joins what two witnesses remember, highest first. Only the lineage can order positions of
- * different runs, so one of each run is kept.
+ * different runs, so one position of each run is kept.
  */
 export function mergePositions(one: readonly Position[], other: readonly Position[]): Position[] {
   const all = [...one, ...other].sort((a, b) => b.count - a.count || (a.run < b.run ? -1 : 1));

@@ -19,7 +19,10 @@ export interface RetryPolicy extends Backoff {
   requestedMs?(error: unknown): number;
 }
 
-/** Doubles with each earlier retry. With `random`, the result is between half of that and all. */
+/**
+ * The delay doubles with each earlier retry. With `random`, the result is between half of that
+ * delay and the whole.
+ */
 export function backoffMs(retries: number, { firstMs, maxMs }: Backoff, random?: Random): number {
   const delayMs = Math.min(maxMs, firstMs * 2 ** Math.min(retries, 52));
   return random === undefined ? delayMs : (delayMs * (1 + random.unit())) / 2;

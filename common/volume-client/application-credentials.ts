@@ -6,7 +6,9 @@ import { type ApiSession, ifFound } from './volume-api.ts';
 export interface NewCredential {
   readonly name: string;
   readonly description: string;
-  /** All that it may request of the volume API. A path follows the project's ID. */
+  /**
+   * Everything that the credential may request of the volume API. A path follows the project's ID.
+   */
   readonly requests: readonly (readonly [method: string, path: string])[];
 }
 

@@ -15,7 +15,9 @@ export interface ApiSession {
   list<T extends TSchema>(path: string, key: string, schema: T): Promise<Static<T>[]>;
 }
 
-/** The version extends a volume that is in use. A member that has failed may never answer. */
+/**
+ * This API version can extend a volume that is in use. A member that has failed may never answer.
+ */
 export const sessionOptions = {
   headers: { 'openstack-api-version': 'volume 3.42' },
   responseMs: 60_000,
@@ -98,9 +100,9 @@ const holder = Type.Object({
 const holding = Type.Object({ holders: Type.Array(holder), fenced: Type.Array(text) });
 
 export interface Take {
-  /** For people. */
+  /** The host's name, which is only shown to people. */
   readonly host?: string;
-  /** Whether it displaces another holder. `idle`: only one without a connection. */
+  /** Whether the request displaces another holder. `idle`: only a holder without a connection. */
   readonly force?: boolean | 'idle';
   /** Joins the holder with this export as a second writer. */
   readonly beside?: string;
@@ -143,7 +145,7 @@ export class VolumeApi {
     return found?.status === 'deleted' ? found : undefined;
   }
 
-  /** Waits for its operation to end. Undefined if it is gone. */
+  /** Waits for the resource's operation to end. Undefined if the resource is gone. */
   async findSettled<K extends Kind>(kind: K, id: string): Promise<Resource<K> | undefined> {
     let status = '';
     const polling = { clock: this.clock, everyMs: 100, limitMs: settleMs };
@@ -168,7 +170,7 @@ export class VolumeApi {
     return await (await this.session()).list(path, `${kind}s`, schemas[kind]);
   }
 
-  /** Returns the ID of the one with this name. The server refuses to make a second. */
+  /** Returns the ID of the resource with this name. The server refuses to create a second one. */
   async ensureNamed(kind: Kind, name: string, body: () => Promise<object>) {
     const findId = async () => (await this.list(kind, { name: name.trim() })).at(-1)?.id;
     const present = await findId();
@@ -237,7 +239,7 @@ export class VolumeApi {
     await ifFound(this.send('POST', path, { release: { generation } }));
   }
 
-  /** Who may write it, and the plain exports that may not. */
+  /** Who may write the volume, and the plain exports that may not write it. */
   holdingOf(volumeId: string): Promise<Static<typeof holding>> {
     return this.get(`volumes/${volumeId}/holders`, '', holding);
   }

@@ -63,7 +63,7 @@ export class Budget {
     return this.limits.valuesMax - this.values;
   }
 
-  /** Call it before creating or visiting the values, and before allocating the bytes. */
+  /** Call this before creating or visiting the values, and before allocating the bytes. */
   charge(values: number, bytes = 0): void {
     const { limits } = this;
     this.values += values;

@@ -6,7 +6,7 @@ import type { Task, TaskFunction, TaskOptions, TaskPool } from './task.ts';
 /** A task that charges its work in advance and has no side effects, so it can run twice. */
 export interface RepeatableTask<Input, Output, Host = undefined> extends Task<Input, Output, Host> {
   readonly run: TaskFunction<Input, Output, Host>;
-  /** What it may use in the caller's thread. */
+  /** What the task may use in the caller's thread. */
   readonly inlineMax: { readonly values: number; readonly bytes: number };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Knows which jobs are in the middle of a step, so that the next process can tell what ran when
- * this one died, and holds back those that are suspected of that.
+ * this one died, and holds back the jobs that are suspected of causing the crash.
  */
 import type { Clock, Timer } from '../clock.ts';
 import { Failure } from '../failure.ts';
@@ -35,7 +35,7 @@ export class JobPauses {
     return this.parts.isPaused(job);
   }
 
-  /** Runs a step of the job, or fails `busy` if that is paused. */
+  /** Runs a step of the job, or fails `busy` if the job is paused. */
   async watch<T>(job: string, step: () => Promise<T>): Promise<T> {
     if (this.isPaused(job)) {
       const message = `The job '${job}' is paused, because ${pausedBecause}. See pileus status`;

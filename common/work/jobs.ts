@@ -18,9 +18,12 @@ export interface BackgroundWork extends Omit<Work, 'subject'> {
   readonly lastError?: unknown;
   /** For `pileus status`. Called after every step; returns undefined between rounds. */
   progress?(): RoundProgress | undefined;
-  /** Its name in that list, where `name` is not the manual's term. */
+  /** The job's name in `pileus status`, where `name` is not the manual's term. */
   readonly job?: string;
-  /** How long it has waited for another site in all. That is no work, and earns no rest. */
+  /**
+   * How long the job has waited for another site in total. That time does not count as work, and
+   * adds no pause.
+   */
   waitedMs?(): number;
 }
 
@@ -29,11 +32,11 @@ export interface JobOptions {
   readonly log: Logger;
   /** The pause per millisecond of work while busy: 3 limits work to a quarter of the time. */
   readonly restRatio: number;
-  /** The pause after a step that found no work. Work that is woken may return a long one. */
+  /** The pause after a step that found no work. Work that is woken may return a long pause. */
   readonly idleMs: number | (() => number);
   /** Distinguishes jobs of the same name. */
   readonly subject?: string;
-  /** It may pause longer while the process is idle (`idleness.ts`). */
+  /** The job may pause longer while the process is idle (`idleness.ts`). */
   readonly isPoll?: boolean | undefined;
   /** While true, another process does this work. */
   readonly isPaused?: (() => boolean) | undefined;

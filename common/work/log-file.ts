@@ -115,7 +115,7 @@ export class LogFile {
     this.dropped.cause = cause;
   }
 
-  /** It starts with a line feed, because the failed write may have left half a line. */
+  /** The line starts with a line feed, because the failed write may have left half a line. */
   private gapLine(): string {
     const { lines, cause } = this.dropped;
     const time = new Date(this.clock.nowUs() / 1000).toISOString();

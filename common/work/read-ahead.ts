@@ -17,8 +17,9 @@ interface Begun<R> {
 const accountedResults = 2;
 
 /**
- * A read's failure is thrown in its turn. When the iteration ends for any reason, it waits for the
- * reads that have begun. With `memory`, it must be ended, as `for await` does.
+ * A read's failure is thrown when its result is due. When the iteration ends for any reason, the
+ * generator waits for the reads that have begun. With `memory`, the iteration must be ended, as
+ * `for await` does.
  */
 export async function* readAhead<T, R>(
   items: Iterable<T> | AsyncIterable<T>,

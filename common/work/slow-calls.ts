@@ -16,7 +16,7 @@ export const slowCallsMemory = (): SharedArrayBuffer =>
   new SharedArrayBuffer(slots * slotLength * Float64Array.BYTES_PER_ELEMENT);
 
 export interface SlowCall {
-  /** By its ID in the ring. */
+  /** The device's ID in the ring. */
   readonly device: number;
   readonly ms: number;
 }
@@ -37,7 +37,10 @@ export class SlowCalls {
     if (!isCurrent || ms > (cells[at + 1] ?? 0)) cells.set([endMs, ms, device], at);
   }
 
-  /** Of the calls that ended in the `spanMs` before `endMs`, counting only their time in it. */
+  /**
+   * The slowest of the calls that ended in the `spanMs` before `endMs`, counting only their time
+   * within that span.
+   */
   findSlowest(endMs: number, spanMs: number): SlowCall | undefined {
     const { cells } = this;
     const startMs = endMs - spanMs;

@@ -29,7 +29,7 @@ export type Outcome =
 
 export interface Report {
   readonly outcome: Outcome;
-  /** By this task alone. */
+  /** The resources that this task alone has used. */
   readonly used: Usage;
   readonly heldBytes: number;
 }

@@ -15,7 +15,7 @@ import {
   unwrap,
 } from './task-messages.ts';
 
-/** Gives the thread a third of the weight of one that serves requests. */
+/** Gives the thread a third of the weight of a thread that serves requests. */
 const niceIncrement = 5;
 const niceMax = 19;
 

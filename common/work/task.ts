@@ -22,7 +22,7 @@ export type TaskFunction<Input, Output, Host = undefined> = (
 export interface Task<Input, Output, Host = undefined> {
   readonly module: URL;
   readonly name: string;
-  /** Never set: it carries the types. */
+  /** Never set: the field only carries the types. */
   readonly signature?: TaskFunction<Input, Output, Host>;
 }
 

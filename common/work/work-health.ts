@@ -16,7 +16,7 @@ export interface Work {
   readonly remedy?: string;
   /** A project's configuration can cause the failure, so it does not mark the cloud unhealthy. */
   readonly dependsOnProject?: boolean;
-  /** It reports a lasting condition, so it is listed from its first failure. */
+  /** The work reports a lasting condition, so it is listed from its first failure. */
   readonly isCertain?: boolean;
 }
 
@@ -53,7 +53,7 @@ export class WorkHealth {
     this.jobs = new JobProgress(clock);
   }
 
-  /** The longest failing first. */
+  /** The work that has failed for the longest time comes first. */
   failing(): FailingWork[] {
     const nowMs = this.clock.monotonicMs();
     return [...this.streaks.values()]

@@ -1,7 +1,7 @@
 /**
  * Batches journal appends for slow replicas, since a wake-up and a log sync cost more than a small
  * record. After an append, further records go immediately only to the majority that answered first.
- * The others get them in one message and one sync when the window closes:
+ * The other replicas get those records in one message and one sync when the window closes:
  *
  * - after `ticksMax` ticks, or at `deferredBytesMax`;
  * - after a tick without a completed append, because the writer has paused or a fast replica has

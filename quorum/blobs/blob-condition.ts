@@ -1,6 +1,6 @@
 /** What verification finds when it asks the devices for a blob. */
 
-/** From the best to the worst. */
+/** The states, from the best to the worst. */
 const states = ['intact', 'degraded', 'unavailable', 'lost'] as const;
 type State = (typeof states)[number];
 

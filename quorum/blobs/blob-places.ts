@@ -16,7 +16,7 @@ const hintAt = 20;
 /** The share of an SSD that is kept for rows and journals. */
 export const rowShare = 0.1;
 const rememberedMax = 16_384;
-/** Visits all partitions, and consecutive hashes are far apart. */
+/** This step visits all partitions, and consecutive hashes are far apart. */
 const sampleStep = 0x9e3779b9;
 
 export const hasHint = (id: string): boolean => id.startsWith(bulkHint, hintAt);
@@ -68,7 +68,7 @@ export class BlobPlaces implements BlobClasses {
     return hasHint(id) ? 'hdd' : 'ssd';
   }
 
-  /** Judges by one partition after another, so that no request waits for a device's status. */
+  /** Samples one partition after another, so that no request waits for a device's status. */
   admitsToRow(bytes: number): boolean {
     if (!this.hasBulk) return true;
     this.sampledHash = (this.sampledHash + sampleStep) >>> 0;

@@ -1,12 +1,12 @@
 /**
- * Deletes a replica or a fragment. One that its primary lacks may be on a handoff, from which
+ * Deletes a replica or a fragment. A copy that its primary lacks may be on a handoff, from which
  * repair would copy it back, and it would then keep its space until garbage collection.
  */
 import type { BlobKey } from '#wire';
 import type { Core } from '../core.ts';
 import type { Replica } from '../replica.ts';
 
-/** Fails only if the primary does. `onAbsent` is called unless the primary has deleted a copy. */
+/** Fails only if the primary fails. `onAbsent` is called unless the primary has deleted a copy. */
 export async function deleteCopy(
   primary: Replica,
   key: BlobKey,
@@ -15,7 +15,7 @@ export async function deleteCopy(
   let wasThere = false;
   try {
     wasThere = await primary.call('blob', 0, async (device) => {
-      // A device that is being refilled refuses the question, but not the deletion.
+      // A device that is being refilled refuses the query, but not the deletion.
       const [stat] = await Promise.allSettled([device.statBlob(key)]);
       await device.deleteBlob(key);
       return stat.status === 'fulfilled' && stat.value !== undefined;
@@ -31,7 +31,10 @@ export function deleteFromHandoffs(handoffs: readonly Replica[], key: BlobKey): 
   void Promise.allSettled(handoffs.filter(({ isDown }) => !isDown).map(remove));
 }
 
-/** From those of a ring change's `former` primaries that are not among the present `owners`. */
+/**
+ * Deletes the blob from the `former` primaries of a ring change that are not among the present
+ * `owners`.
+ */
 export function deleteFromFormer(
   core: Core,
   key: BlobKey,

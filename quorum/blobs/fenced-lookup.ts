@@ -1,6 +1,6 @@
 /**
  * Queries enough primaries to see every acknowledged fenced write. Such writes never go to
- * handoffs, so an unresponsive minority neither hides one nor delays the result.
+ * handoffs, so an unresponsive minority neither hides such a write nor delays the result.
  *
  * With a fence, a device's reply counts only after it has stored that fence. Otherwise it could
  * accept an older writer's delayed request after replying, and complete a quorum that the caller

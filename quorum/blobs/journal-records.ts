@@ -25,7 +25,10 @@ export function recordKey({ id, hash }: BlobKey, index: number): BlobKey {
   return { hash, id: stem + number + id.slice(stem.length + indexDigits) };
 }
 
-/** Counts sorted blobs, with a journal's records as one. Only those share a hash and a stem. */
+/**
+ * Counts sorted blobs, with a journal's records as one. Only a journal's records share a hash and a
+ * stem.
+ */
 export function countJournalsOnce(blobs: Iterable<BlobKey>): number {
   let count = 0;
   let last: BlobKey | undefined;

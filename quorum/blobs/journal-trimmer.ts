@@ -8,7 +8,10 @@ import type { Replica } from '../replica.ts';
 import { listRecords, recordBatchMax, recordKey } from './journal-records.ts';
 
 const retryMs = 10_000;
-/** Keeps the oldest, since a failed device lacks later ones. Garbage collection does the rest. */
+/**
+ * The oldest missed deletions are kept, since a failed device lacks the later records. Garbage
+ * collection does the rest.
+ */
 const unfinishedMax = 1024;
 
 export class JournalTrimmer {

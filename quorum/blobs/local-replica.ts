@@ -10,7 +10,7 @@ export class LocalReplica implements LocalBlob {
   private readonly core: Core;
   private readonly places: BlobPlaces;
   private readonly id: string;
-  /** Where the last read succeeded. Any device with a verified copy may serve the next. */
+  /** Where the last read succeeded. Any device with a verified copy may serve the next read. */
   private last: { readonly replica: Replica; readonly key: BlobKey } | undefined;
 
   constructor(core: Core, places: BlobPlaces, id: string) {

@@ -18,7 +18,7 @@ import { bytesOf } from './blob-key.ts';
 
 export interface StreamRead {
   readonly bytes: number;
-  /** Lent. They are shorter than `bytes` only at the blob's end. */
+  /** The pieces are lent. Together they are shorter than `bytes` only at the blob's end. */
   readonly pieces: Promise<readonly Buffer[]>;
 }
 
@@ -32,9 +32,9 @@ export interface StreamRange {
 
 /** The caller's own reservation covers a read of this size. */
 export const narrowReadBytes = 64 * 1024;
-/** Each holds up to two reads. */
+/** Each stream holds up to two reads. */
 export const wideStreamsMax = 8;
-/** For all runs of a thread. */
+/** The memory for all runs of a thread. */
 export const runMemoryBytesMax = 128 * 1024 * 1024;
 export const deviceRunBytes = 2 * longReadBytes;
 
@@ -47,7 +47,7 @@ export async function* readStream(
   const isLong = end - offset > blobReadBytesMax;
   const isWide = isLong && core.wideStreams < wideStreamsMax;
   const usualBytes = isWide ? longReadBytes : blobReadBytesMax;
-  /** Of each read that is in flight or not yet sent, oldest first. */
+  /** The reservation of each read that is in flight or not yet sent, oldest first. */
   const reserved: { readonly runBytes: number; readonly spare: SpareMemory }[] = [];
   const releaseOldest = () => {
     const oldest = reserved.shift();
@@ -71,7 +71,7 @@ export async function* readStream(
     core.runBytes += runBytes;
     reserved.push({ runBytes, spare });
     const started = read(at, isShrunk ? spare.bytes || narrowReadBytes : runBytes || usualBytes);
-    // It may fail before it is awaited, which must not cause an unhandled rejection.
+    // The read may fail before it is awaited, which must not cause an unhandled rejection.
     started.pieces.catch(() => undefined);
     return started;
   };
@@ -96,7 +96,9 @@ export async function* readStream(
   }
 }
 
-/** A short rest is not worth a seek of its own, and a wide code must leave memory to others. */
+/**
+ * A short remainder is not worth a seek of its own, and a wide code must leave memory to others.
+ */
 function runBytesOf(leftBytes: number, width: number): number {
   if (leftBytes <= localBlobReadBytesMax) return leftBytes;
   return Math.min(leftBytes, Math.min(width, 2) * deviceRunBytes);
@@ -128,7 +130,7 @@ export function readPieces(
   return Promise.all(reads);
 }
 
-/** Takes over the pieces' loans. It copies only if there are several. */
+/** Takes over the pieces' loans. Copies only if there are several pieces. */
 export function joinPieces(pieces: readonly Buffer[]): Buffer {
   const [first] = pieces;
   if (pieces.length === 1 && first !== undefined) return first;

@@ -55,7 +55,7 @@ export class ReplicatedBlobs implements Blobs {
       return { id: place.id, length };
     };
     if (spare === undefined) return await storeAt(key, options);
-    // Released twice: by the first place, and by the second or the decision against it.
+    // Released twice: by the first place, and by the second place or the decision not to use it.
     const onReleased = afterTwoReleases((how) => options.onReleased?.(how));
     let overflows = false;
     try {
@@ -170,7 +170,7 @@ export class ReplicatedBlobs implements Blobs {
     for (const key of this.classes.of(id)) if (await this.deleteAt(key)) return;
   }
 
-  /** True if the primaries that have answered all had it. */
+  /** True if the primaries that have answered all had the blob. */
   private async deleteAt(key: BlobKey): Promise<boolean> {
     const replicas = this.core.primariesOf(key.hash);
     const former = this.core.former.replicaOwners(key.hash);

@@ -85,7 +85,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const { id: blobId, code } = key;
     for (const [index, pieces] of fragments.entries())
       pieces.push(encodeTrailer({ blobId, code, index, blobLength: length, blobSum }));
-    // Released twice: by the fragments, and by the fallback or the decision against one.
+    // Released twice: by the fragments, and by the fallback or the decision not to fall back.
     const onReleased = afterTwoReleases((how) => {
       if (how === 'free') giveAllBack(fragments.slice(code.k).flat());
       options.onReleased?.(how);
@@ -262,7 +262,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     return pieces;
   }
 
-  /** Read from the trailer of any fragment, on a primary or another device. */
+  /** The length is read from the trailer of any fragment, on a primary or another device. */
   private async lengthOf(key: CodedKey): Promise<number> {
     const known = this.lengths.get(key.id);
     if (known !== undefined) return known;

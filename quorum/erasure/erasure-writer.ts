@@ -81,7 +81,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     if (segments.length === 0) {
       if (onReleased !== undefined) this.releases.push(onReleased);
     } else {
-      // The rest is a part of these chunks, which the next send needs too.
+      // The remainder is a part of these chunks, which the next send needs too.
       const released = afterCalls(restBytes > 0 ? 2 : 1, () => onReleased?.());
       this.send(segments, [...this.releases, released]);
       this.releases = restBytes > 0 ? [released] : [];

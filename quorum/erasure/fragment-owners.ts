@@ -11,7 +11,10 @@ export interface FragmentPlacement extends Placement {
   formerOf?(hash: number): readonly number[];
 }
 
-/** Derives the placement from a ring's devices. Its result throws for a ring without devices. */
+/**
+ * Derives the placement from a ring's devices. The returned placement throws for a ring without
+ * devices.
+ */
 export function fragmentPlacementOfRing(ring: object): FragmentPlacementOf {
   return (width) => {
     if (isFragmentRing(ring)) {

@@ -24,7 +24,8 @@ export interface FragmentRing {
 export function fragmentPlacement(ring: FragmentRing, width: number): Placement {
   const table = tableOf(ring, width);
   const devices = ring.devices.flatMap((one) => (one !== undefined && one.weight > 0 ? one : []));
-  // The devices outside the table's class take fragments only when its own cannot.
+  // The devices outside the table's class take fragments only when the devices of that class
+  // cannot.
   const rankOf = (id: number) => Number(table?.devices?.includes(id) === false);
   const known = new Map<number, readonly number[]>();
   let formula: ReturnType<typeof fragmentFormula> | undefined;

@@ -16,7 +16,7 @@ import type { CodedKey, FragmentLocator } from './fragment-locator.ts';
 export class FragmentTargets {
   readonly owners: readonly Replica[];
   readonly spare: ReplaceFailed;
-  /** With fewer fragments the write fails. With these but no quorum, the blob is replicated. */
+  /** With fewer fragments the write fails. With this many but no quorum, the blob is replicated. */
   readonly needed: number;
   private readonly core: Core;
   private readonly code: Code;

@@ -4,9 +4,9 @@
  * 1. Read the data fragments that contain the range from their primaries, and decode nothing. But
  *    decoding costs less than a transfer, so a range that needs k fragments anyway takes the
  *    nearest k.
- * 2. If one fails or is slow, also read the same range of other fragments. Reconstruct it if k of
- *    those arrive first.
- * 3. If the primaries have too few fragments, query every other device that may have one.
+ * 2. If one fails or is slow, also read the same range of other fragments. Reconstruct the range if
+ *    k of those fragments arrive first.
+ * 3. If the primaries have too few fragments, query every other device that may have a fragment.
  */
 import { Failure, giveBack, isFailure, shareLoan } from '#common';
 import { blobMissing } from '../blobs/blob-key.ts';
@@ -29,7 +29,7 @@ export interface SegmentReadParts {
 }
 
 export interface SegmentBytes {
-  /** One for each run. They are lent. */
+  /** One piece for each run. The pieces are lent. */
   readonly pieces: readonly Buffer[];
   readonly way: 'whole' | 'recovered';
 }

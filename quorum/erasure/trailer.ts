@@ -29,7 +29,7 @@ export function encodeTrailer({ blobId, code, index, blobLength, blobSum }: Trai
   return bytes;
 }
 
-/** Throws `corrupt` unless it is a valid trailer of this fragment. */
+/** Throws `corrupt` unless the bytes are a valid trailer of this fragment. */
 export function decodeTrailer(bytes: Buffer, blobId: string, code: Code, index: number): Trailer {
   const stem = bytes.toString('hex', 16, 32);
   const good =

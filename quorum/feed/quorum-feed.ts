@@ -157,7 +157,7 @@ export class QuorumFeed implements FeedReader {
     }
   }
 
-  /** `isCertain`: none of the rows that stay unconfirmed has been acknowledged. */
+  /** `isCertain`: none of the rows that remain unconfirmed has been acknowledged. */
   private async confirm(): Promise<{ changes: RowRef[]; isCertain: boolean }> {
     const outcome = { changes: [] as RowRef[], isCertain: true };
     const waiting = this.unconfirmed.entries();

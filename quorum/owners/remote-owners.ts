@@ -31,7 +31,10 @@ const distantMsMin = 10;
 /** The writers that lost their replies with an owner have learned their outcomes by then. */
 const takeoverUs = 10_000_000;
 const contendedRows = { max: 1000, forMs: 10_000 };
-/** Far below a connection's limits, since the owner's own calls need the same connections. */
+/**
+ * This limit is far below a connection's limits, since the owner's own calls need the same
+ * connections.
+ */
 const hopsMax = 64;
 
 const isDistant = ({ distanceMs }: Replica): boolean => distanceMs >= distantMsMin;
@@ -41,7 +44,7 @@ const unanswered: LostOutcome = { outcome: 'open', isOwnerLost: true };
 
 export class RemoteOwners {
   private readonly core: Core;
-  /** The probes in flight, by device. Each is false if it takes too long. */
+  /** The probes in flight, by device. A probe resolves to false if it takes too long. */
   private readonly probes = new Map<number, Promise<boolean>>();
   /** The devices whose probe is late. */
   private readonly overdue = new Set<number>();

@@ -6,7 +6,7 @@
  *   written just before it, since all of them began before it was sent.
  * - An attempt that the last write has outdated is refused without a call to a device.
  * - A writer that loses twice has the row reserved for its next attempt. Otherwise a distant writer
- *   could lose against a near one for ever.
+ *   could lose against a near writer for ever.
  */
 import { Failure, InFlightMap, isFailure, type Timer } from '#common';
 import {
@@ -96,7 +96,7 @@ export class RowOwner implements RowOwnerService {
           row.isRunning = false;
           first.reject(error);
           row.waiting.unshift(...group.slice(1));
-          // Each of the others would wait for the same devices in turn.
+          // The other attempts would wait for the same devices, one after another.
           if (isWithoutQuorum(error)) for (const { reject } of row.waiting.splice(0)) reject(error);
           this.advance(row);
         },
@@ -128,7 +128,7 @@ export class RowOwner implements RowOwnerService {
   }
 }
 
-/** Removes the next attempt to run, followed by those that it would replace. */
+/** Removes the next attempt to run, followed by the attempts that it would replace. */
 function takeGroup(row: BusyRow): Waiting[] {
   const next = row.waiting.shift();
   if (next === undefined) return [];

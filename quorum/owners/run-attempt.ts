@@ -6,7 +6,7 @@
  * - A single replica of this process compares and accepts in one step.
  *
  * An exception means that no replica has accepted the attempt, except for an unconditional attempt
- * that lacks a quorum or space, and for one that is late for garbage collection.
+ * that lacks a quorum or space, and for an attempt that is late for garbage collection.
  */
 import { unlessLate } from '#common';
 import {

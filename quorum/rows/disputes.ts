@@ -1,6 +1,7 @@
 /**
- * Ranges in which the replicas could not agree on tombstones to omit. Writers usually keep it that
- * way, so scans omit none for a while, and the failed attempts take a bounded share of the time.
+ * Ranges in which the replicas could not agree on tombstones to omit. Further writes usually
+ * prolong the disagreement, so scans omit none for a while, and the failed attempts take a bounded
+ * share of the time.
  */
 import type { Clock } from '#common';
 import type { ScanRequest } from '#wire';

@@ -7,20 +7,26 @@ import { thresholdsOf } from '../quorum.ts';
 
 export interface Testimony {
   readonly device: number;
-  /** With its history since the attempt's version. */
+  /** The row, with its history since the attempt's version. */
   readonly row: Row | undefined;
 }
 
 export interface OutcomeQuestion {
   readonly attempt: Version;
-  /** A chosen version that is not older than the attempt. It ends the attempt's chances. */
+  /**
+   * A chosen version that is not older than the attempt. After it, the attempt can no longer be
+   * chosen.
+   */
   readonly chosen: Version;
   readonly testimonies: readonly Testimony[];
   /** The row's primaries when the attempt began, and now. A quorum is a majority of each. */
   readonly primaries: readonly (readonly number[])[];
 }
 
-/** The version under which the attempt's value was chosen, or that it never will be. */
+/**
+ * The version under which the attempt's value was chosen, or `never` if it cannot be chosen any
+ * more.
+ */
 export type FoundOutcome = Version | 'never' | 'unknown';
 
 export function findOutcome(question: OutcomeQuestion): FoundOutcome {

@@ -41,7 +41,9 @@ export async function readUnlessHandedOff(
   throw new Failure('conflict', 'update-contended', message);
 }
 
-/** An acknowledged write is in two failure domains, so the devices of one need not answer. */
+/**
+ * An acknowledged write is in two failure domains, so the devices of one domain need not answer.
+ */
 export async function checkPartition(core: Core, key: ScanRequest, scan: ScanPages): Promise<void> {
   const primaries = core.ownersOf(key.hash);
   // A device that a move is filling may have been a handoff.

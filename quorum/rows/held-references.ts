@@ -31,8 +31,8 @@ export class ReferenceClock {
   }
 
   /**
-   * Rethrows the error of a write. A fence that has rejected it is in the past, whatever this
-   * clock shows, so a wrong clock on either side fails one write and not all later ones.
+   * Rethrows the error of a write. A fence that has rejected the write is in the past, whatever
+   * this clock shows, so a wrong clock on either side fails one write and not all later writes.
    */
   readonly observe = (error: unknown): never => {
     const fenceUs = isFailure(error) ? error.facts.referenceFenceUs : undefined;
@@ -61,7 +61,10 @@ export class ReferenceClock {
   }
 }
 
-/** Throws if a device rejected the write as late. Another may have accepted it before its fence. */
+/**
+ * Throws if a device rejected the write as late. Another device may have accepted the write before
+ * its own fence was raised.
+ */
 export async function checkNotLate(core: Core, failures: readonly ReplicaFailure[]): Promise<void> {
   const late = failures.find(({ error }) => isFailure(error) && error.code === 'reference-late');
   if (late === undefined) return;

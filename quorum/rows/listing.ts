@@ -61,7 +61,7 @@ class ListingWalk {
   skipped = 0;
   /** False once the first row of a common prefix was one that the request skips. */
   devicesSeek = true;
-  /** 0 after a disputed page, since the next ones would be scanned as often. */
+  /** 0 after a disputed page, since the next pages would be scanned as often. */
   tombstonesMax: number;
   private readonly request: ListRequest;
   private readonly prefix: string;

@@ -1,8 +1,9 @@
 /**
  * Ends an attempt whose outcome its writer does not know:
  *
- * 1. Get a version chosen that is not older than the attempt. A read usually finds one; otherwise a
- *    rewrite makes one. No replica that has this version can accept the attempt any more.
+ * 1. Get a version chosen that is not older than the attempt. A read usually finds such a version;
+ *    otherwise a rewrite creates it. No replica that has this version can accept the attempt any
+ *    more.
  * 2. Ask the primaries which versions they have accepted since the attempt's.
  * 3. Decide (`find-outcome.ts`). If a replica that lags could tip the balance, ask again.
  */
@@ -111,7 +112,7 @@ const isOverload = (error: unknown): boolean =>
   (error.code === 'too-many-waiting' ||
     (error.cause instanceof AggregateError && error.cause.errors.some(isOverload)));
 
-/** Step 2. A device that fails gives no testimony, unless it reports a higher fence. */
+/** Step 2. A device that fails contributes no history, unless it reports a higher fence. */
 function askPrimaries(
   core: Core,
   key: RowKey,

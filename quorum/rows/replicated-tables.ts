@@ -75,7 +75,7 @@ export class ReplicatedTables implements Tables {
     };
     const rows = threads === undefined ? own : inSliceWorkers(own, threads);
     [this.repair, this.register, this.rows] = [repair, register, rows];
-    // All workers may pass their attempts to the same one.
+    // All workers may pass their attempts to the same owner.
     this.owner = offeredOwner(rows, () => core.settings.inFlightMax / 4 / (threads?.running ?? 1));
     const parts = { core, register, reader, repair };
     this.writer = new RowWriter({ ...parts, owner: rows, read: rows.readRow });

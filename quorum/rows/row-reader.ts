@@ -126,7 +126,7 @@ export class RowReader {
       send: (replica) => readFrom(replica, key, true),
     });
     const row = fetched.answers[0]?.value;
-    // If it was overwritten meanwhile, the newer row is not known to be on a majority.
+    // If the row was overwritten meanwhile, the newer row is not known to be on a majority.
     return sameVersion(row?.version, seen.newest?.version) ? row : undefined;
   }
 
@@ -152,7 +152,7 @@ export class RowReader {
         const reply = await replica.call('row', payloadBytes(write), (device) =>
           device.acceptRow(write),
         );
-        // Such a device takes a copy whatever it has promised.
+        // Such a device takes a copy regardless of what it has promised.
         checkNotRefilling(reply);
         if (reply.outcome === 'superseded') quorum.no(reply.by);
         else quorum.yes(replica.device, undefined);
@@ -205,8 +205,9 @@ function tally(
 }
 
 /**
- * The version that a majority agrees on, when full devices reject the write-back of a newer one.
- * Had that one been acknowledged or read before this read, a member of this majority would have it.
+ * The version that a majority agrees on, when full devices reject the write-back of a newer
+ * version. Had that version been acknowledged or read before this read, a member of this majority
+ * would have it.
  */
 function agreedOf(seen: Seen, majority: number): Seen | undefined {
   for (const { value } of seen.answers) {
@@ -220,7 +221,7 @@ function isWhole(row: Row | undefined): boolean {
   return row !== undefined && (row.bodyLength === 0 || row.body !== undefined);
 }
 
-/** Spreads a partition key's rows over its replicas, each row always to the same one. */
+/** Spreads a partition key's rows over its replicas, each row always to the same replica. */
 function spreadOf(sort: string): number {
   let mixed = sort.length;
   for (let at = Math.max(0, sort.length - 6); at < sort.length; at++)

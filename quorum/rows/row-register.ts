@@ -207,7 +207,10 @@ export class RowRegister {
     return this.prepareInAnyEpoch(key, this.core.versions.next(key, epoch), deferred);
   }
 
-  /** No timestamp can supersede a later epoch, so a rejection by one moves the ballot there. */
+  /**
+   * No timestamp can supersede a later epoch, so a rejection by a later epoch moves the ballot
+   * there.
+   */
   private async prepareInAnyEpoch(
     key: RowKey,
     ballot: Version,

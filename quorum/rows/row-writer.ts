@@ -68,7 +68,9 @@ interface Done extends Pick<WriteOutcome, 'version'> {
 export class RowWriter {
   private readonly parts: RowWriterParts;
   private readonly owners: RemoteOwners;
-  /** This client's updates of a row run in turn, since all but one would lose at the owner. */
+  /**
+   * This client's updates of a row run one at a time, since all but one would lose at the owner.
+   */
   private readonly updates: KeyedLocks;
 
   constructor(parts: RowWriterParts) {

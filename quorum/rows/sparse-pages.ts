@@ -26,8 +26,9 @@ export function comparablePages(pages: Pages): Pages {
 }
 
 /**
- * A request that omits fewer tombstones, on the guess that the replicas differ in the last ones,
- * as at the head of a queue. It omits none if they are few, or if the guesses have failed.
+ * A request that omits fewer tombstones, on the guess that the replicas differ in the last
+ * tombstones, as at the head of a queue. It omits none if they are few, or if the guesses have
+ * failed.
  */
 export function narrowed(
   request: ScanRequest,

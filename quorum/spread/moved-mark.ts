@@ -12,7 +12,7 @@ export function isMoved(row: Row | undefined): boolean {
   return row?.deleted === true && row.version.coordinator === movedCoordinator;
 }
 
-/** Whether the old shard has a newer value than the copy in the new one. */
+/** Whether the old shard has a newer value than the copy in the new shard. */
 export function isOutdatedCopy(copy: Row | undefined, old: Row | undefined): boolean {
   if (copy === undefined || old === undefined || isMoved(old)) return false;
   return compareVersions(copy.version, old.version) < 0;

@@ -164,17 +164,19 @@ export class RowMover {
     }
   }
 
-  /** True once a majority of the new shard holds the row or a newer one, as always in `carry`. */
+  /**
+   * True once a majority of the new shard holds the row or a newer version, as always in `carry`.
+   */
   private async bring({ to, step }: MovingRowKeys, row: Row, frees: boolean): Promise<boolean> {
     const { verdict, quorum } = await this.accept(withReserve(copyOf(to, row, row.version), frees));
     if (verdict === 'enough') return true;
-    // Before the read, which would complete a minority's copy from the devices' reserve.
+    // Checked before the read, which would complete a minority's copy from the devices' reserve.
     checkSpace(quorum);
     const there = await this.parts.reader.read(to, false);
     if (there !== undefined && compareVersions(there.version, row.version) >= 0) return true;
     // A promise blocks the copy. A new version would hide the writes that the old shard still gets.
     if (step !== 'carry') return false;
-    // Keep its epoch if possible: a handoff may yet return a write to the old shard.
+    // Keep the row's epoch if possible: a handoff may yet return a write to the old shard.
     await this.parts.register.renew({ ...to, epoch: 0 }, row, frees);
     return true;
   }

@@ -13,7 +13,7 @@ export interface DeviceSource extends ExportAddress {
   readonly partition?: number | undefined;
   /** The kernel's nbd driver replaces FUSE. */
   readonly kernelNbd?: boolean | undefined;
-  /** Its client is no loop device, and must see the volume's own size. */
+  /** The link's client is not a loop device, and must see the volume's own size. */
   readonly isSizeExact?: boolean | undefined;
   /** A second host may take the volume beside this one, so no write is ever resent. */
   readonly mayMigrate?: boolean | undefined;

@@ -1,12 +1,14 @@
 /**
  * Carries NBD requests to an export until each has an answer:
- *   1. It connects to the first gateway that opens the export, and sends what the `Outbox` has.
- *      The volume's holder drops what an abandoned connection still delivers.
+ *   1. It connects to the first gateway that opens the export, and sends what the `Outbox` has. The
+ *      volume's holder drops what an abandoned connection still delivers.
  *   2. A request that finds the cloud full is sent again after a pause.
  *   3. A silent connection is abandoned if its gateway no longer greets, or after a long time.
- *   4. If gateways deny the export and none opens it, several times in a row, it is revoked. All
- *      requests fail from then on, because another host may have written the volume since.
- *   5. They also fail once a write or flush is forbidden, since the host's caches are then stale.
+ *   4. If gateways deny the export and none opens it, several times in a row, the export counts as
+ *      revoked. All requests fail from then on, because another host may have written the volume
+ *      since.
+ *   5. Requests also fail once a write or flush is forbidden, since the host's caches are then
+ *      stale.
  */
 import type { Clock } from '../../clock.ts';
 import { isFailure } from '../../failure.ts';
@@ -27,9 +29,11 @@ export interface LinkStatus {
   readonly condition: 'connected' | 'full' | 'unreachable' | 'revoked' | 'outdated';
   /** The gateway while it is connected, and otherwise what each gateway answered. */
   readonly detail: string;
-  /** At the last connection. 0 before the first. */
+  /** The volume's size at the last connection. 0 before the first connection. */
   readonly sizeBytes: number;
-  /** It may have the only copy of a write: with write-back, until it has closed and flushed. */
+  /**
+   * The link may have the only copy of a write: with write-back, until it has closed and flushed.
+   */
   readonly keepsWrites?: boolean;
 }
 
@@ -71,7 +75,7 @@ export class Link {
   private gateway = '';
   /** The last gateway's IP address, for when names no longer resolve. */
   private resolved: string[] = [];
-  /** It stayed silent, and is tried last. */
+  /** The gateway that stayed silent. It is tried last. */
   private suspect = '';
   private isClosed = false;
 
@@ -156,7 +160,10 @@ export class Link {
     return isDenied ? 'denied' : 'unreachable';
   }
 
-  /** A gateway refuses the flush of a fenced export. Closes the connection unless it is current. */
+  /**
+   * A gateway refuses the flush of a fenced export. Closes the connection unless the export is
+   * current.
+   */
   private async isCurrent({ peer, flags }: GatewayConnection): Promise<boolean> {
     if ((flags & readOnlyFlag) !== 0) return true;
     const deadline = this.parts.clock.after(silenceMsMax, () => peer.cut('it does not answer'));
@@ -214,14 +221,14 @@ export class Link {
       throw broken('another client writes the volume');
     }
     const { request, type, offset, length, purpose } = entry;
-    // A write beyond the end gets the same error as one to a full cloud.
+    // A write beyond the end gets the same error as a write to a full cloud.
     if (error === errorNumber.noSpace && offset + length <= sizeBytes) {
       this.refused.add(entry);
       this.report({ condition: 'full' });
       this.parts.clock.after(pauseMs, () => peer.send(request.header, ...request.data));
       return;
     }
-    // No client waits for these, so an error would lose writes unnoticed.
+    // No client waits for the outbox's own requests, so an error would lose writes unnoticed.
     if (error !== 0 && purpose !== undefined) {
       const cause = `it could not store unflushed writes (error ${error})`;
       this.report({ condition: 'unreachable', detail: `${this.gateway}: ${cause}` });

@@ -1,6 +1,7 @@
 /**
  * Decides which of a link's requests are sent, and when:
- *   1. A change waits while an overlapping one is unanswered, so answers show the order of effects.
+ *   1. A change waits while an overlapping change is unanswered, so answers show the order of
+ *      effects.
  *   2. With write-back, an answered change is kept until a flush that was sent later succeeds.
  *   3. A new connection first gets the kept changes. Once those are answered, it gets the rest.
  *   4. The outbox flushes by itself when it keeps much, and sends no change while it is full.
@@ -55,7 +56,7 @@ export class Outbox {
   /** By cookie, in the order of sending. */
   private readonly sent = new Map<number, Entry>();
   private readonly changesSent = new Set<Entry>();
-  /** The sender limits their number. Reads and flushes pass the changes that wait. */
+  /** The sender limits the number of changes. Reads and flushes pass the changes that wait. */
   private changes: Entry[] = [];
   private others: Entry[] = [];
   private line: Line | undefined;
@@ -126,7 +127,7 @@ export class Outbox {
   }
 
   private keep({ type, offset, length, request }: Entry): void {
-    // A durable change must still hide the older ones that are kept.
+    // A durable change must still hide the older changes that are kept.
     if (this.line?.isWriteBack !== true && this.unflushed.bytes === 0) return;
     const { start, bytes } =
       type === command.trim ? containedSectors(offset, length) : { start: offset, bytes: length };
