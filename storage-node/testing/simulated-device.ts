@@ -40,7 +40,7 @@ class FaultyIndex extends MemoryIndex {
   /** Reads immediately but returns after a varying delay, so that other calls overtake it. */
   override async lookUp(keys: readonly string[]): Promise<(string | undefined)[]> {
     const values = await super.lookUp(keys);
-    for (let turns = (++this.lookups * 7) % 41; turns > 0; turns--) await undefined;
+    for (let microtasks = (++this.lookups * 7) % 41; microtasks > 0; microtasks--) await undefined;
     return values;
   }
 
@@ -92,7 +92,7 @@ export class SimulatedDevice {
     more: Partial<WorkersOptions> = {},
   ): Promise<WorkersDevice> {
     const threads = memoryThreads(count, async (deliver) => {
-      for (let turns = random.below(20); turns >= 0; turns--) await undefined;
+      for (let microtasks = random.below(20); microtasks >= 0; microtasks--) await undefined;
       deliver();
     });
     const indexOf = (store: number) => (store === 0 ? this.index : this.indexOf(store));
