@@ -22,7 +22,7 @@ interface Slab {
   readonly region: Region;
   pieceBytes: number;
   lentCount: number;
-  /** Its pieces are not reused any more. */
+  /** The slab's pieces are not reused any more. */
   isRetired: boolean;
 }
 
@@ -42,11 +42,14 @@ const hugePieceBytesMin = 65_536;
 const alignedBuffers = new WeakSet<ArrayBufferLike>();
 
 export class AlignedPool implements IdleCache {
-  /** Of all slabs that are in use or waiting for the garbage collector. */
+  /** The size of all slabs that are in use or waiting for the garbage collector. */
   allocatedBytes = 0;
   private readonly bytesMax: number;
   private readonly allocate: AllocateRegion;
-  /** By size. The last one returned is reused first, while the processor still caches it. */
+  /**
+   * The free pieces by size. The last piece returned is reused first, while the processor still
+   * caches it.
+   */
   private readonly free = new Map<number, Piece[]>();
   private readonly unused = new Set<Slab>();
   private readonly collected = new FinalizationRegistry<number>((bytes) => {

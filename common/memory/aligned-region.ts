@@ -6,7 +6,7 @@ export const hugePageBytes = 2 * 1024 * 1024;
 
 export interface Region {
   readonly buffer: ArrayBuffer;
-  /** Returns all its pages to the system now. */
+  /** Returns all pages of the region to the system now. */
   readonly discard?: () => void;
 }
 

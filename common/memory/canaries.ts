@@ -1,6 +1,6 @@
 /**
  * Proves that other code has filled reused memory, where no cursor counts the bytes. A secret
- * number is written to each sector beforehand, and one that is still there marks a gap.
+ * number is written to each sector beforehand, and a number that is still there marks a gap.
  *
  * The number is random, or a tenant could store data that fails every read of it.
  */

@@ -1,14 +1,20 @@
-/** Counts the memory of open connections. A new one that does not fit replaces the longest idle. */
+/**
+ * Counts the memory of open connections. A new connection that does not fit replaces the connection
+ * that has been idle longest.
+ */
 import { Shares } from '../shares/shares.ts';
 
 export interface Connection {
-  /** The kernel may fill its send buffer, which the spare memory then covers. */
+  /** The kernel may fill the connection's send buffer, which the spare memory then covers. */
   readonly isWide: boolean;
-  /** True also makes it the last of the idle ones to be closed. */
+  /** An idle connection goes to the end of the queue of connections to close. */
   setIdle(isIdle: boolean): void;
-  /** Keeps it open until the result is called. Undefined if the tenant has its share of them. */
+  /**
+   * Keeps the connection open until the returned function is called. Undefined if the tenant
+   * already has its share of the busy connections.
+   */
   occupy(tenant: string): (() => void) | undefined;
-  /** Call it when the connection has closed. */
+  /** Call this when the connection has closed. */
   release(): void;
 }
 
@@ -17,11 +23,13 @@ const wideBytes = 4 * 1024 * 1024;
 const wideTenant = 'connections';
 
 export class ConnectionMemory {
-  /** Those that serve a request. The rest stay free, so that other tenants can connect. */
+  /**
+   * The connections that serve a request. The rest stay free, so that other tenants can connect.
+   */
   readonly busy: Shares;
   private freeBytes: number;
   private readonly spare: Shares;
-  /** How to close each, the longest idle first. */
+  /** The function that closes each idle connection, the longest idle first. */
   private readonly idle = new Map<Connection, () => void>();
 
   constructor(bytes: number, spare: Shares) {

@@ -2,7 +2,7 @@
  * A long-lived map of short-lived entries, such as requests in flight.
  *
  * V8 replaces a `Map`'s table after every few deletions. Once that table is in the old generation,
- * so are its successors, and the discarded ones keep their entries alive until the next full
+ * so are its successors, and the discarded tables keep their entries alive until the next full
  * collection. Copying the map now and then keeps its table young.
  */
 const deletionsMin = 64;

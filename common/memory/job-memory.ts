@@ -1,12 +1,12 @@
 /**
  * Divides memory among the steps of background jobs. A job may always run one step, so it neither
- * starves nor waits for another job. Its further steps run beside that one only if they fit.
+ * starves nor waits for another job. Its further steps run beside the first only if they fit.
  */
 import { outsideTransfer } from './transfer.ts';
 
 interface Job {
   running: number;
-  /** As many as the job's own limit of concurrency allows. */
+  /** As many waiting steps as the job's own limit of concurrency allows. */
   readonly waiting: { readonly bytes: number; start(): void }[];
 }
 

@@ -13,7 +13,7 @@ import { currentTransfer, Transfer, type TransferBudget, unreadBodyBytesMax } fr
 export interface MemoryBudgetOptions {
   readonly clock: Clock;
   readonly bytes: number;
-  /** Collects the garbage if buffers have grown by more than this since it last did. */
+  /** Collects the garbage if buffers have grown by more than this since the last collection. */
   readonly limitGarbage?: ((bytesMax: number) => void) | undefined;
   /** Only a process that records its crashes pauses jobs. */
   readonly pauses?: JobPauses | undefined;
@@ -22,7 +22,7 @@ export interface MemoryBudgetOptions {
 export interface JobStep {
   readonly job: string;
   readonly bytes: number;
-  /** It is never paused. */
+  /** An essential job is never paused. */
   readonly isEssential?: boolean;
 }
 
@@ -38,7 +38,7 @@ const parts = {
   spare: 3 / 16,
   jobs: 3 / 16,
 };
-/** On top of the parts. */
+/** The workspace comes on top of the parts. */
 const workspaceShare = 1 / 4;
 const garbageShare = 1 / 4;
 const garbageCheckBytes = 2 * 1024 * 1024;
@@ -50,12 +50,14 @@ export class MemoryBudget implements TransferBudget {
   readonly clock: Clock;
   /** The least that each running transfer needs. */
   readonly transfers: FairGate;
-  /** For answers while they are built. No client can keep it, so it soon has room again. */
+  /**
+   * For answers while they are built. No client can hold the workspace, so it soon has room again.
+   */
   readonly workspace: FairGate;
-  /** For buffers that make a transfer faster. Nothing waits for it. */
+  /** For buffers that make a transfer faster. Nothing waits for spare memory. */
   readonly spare: Shares;
   readonly connections: ConnectionMemory;
-  /** Of transfers, since the start. */
+  /** The number of transfers that were refused since the start. */
   refusals = 0;
   private readonly jobs: JobMemory;
   private readonly options: MemoryBudgetOptions;
@@ -73,7 +75,7 @@ export class MemoryBudget implements TransferBudget {
     this.workspace = new FairGate({
       name: 'workspace',
       inFlightMax: Math.floor(options.bytes * workspaceShare),
-      // A waiter holds only its connection, and those are counted.
+      // A waiter holds only its connection, and connections are counted.
       waitingMax: Number.MAX_SAFE_INTEGER,
     });
     this.spare = new Shares(bytesOf('spare'));

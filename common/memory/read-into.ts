@@ -13,7 +13,7 @@ export interface SocketReader {
   /** Bytes that were not read into a target. They are valid only during the call. */
   received(bytes: Buffer): void;
   /**
-   * Asked after a read: memory for the next one, not empty. The choice cannot be revoked, so the
+   * Asked after a read: memory for the next read, not empty. The choice cannot be revoked, so the
    * memory belongs to the socket until `filled` is called or the socket is destroyed.
    */
   target?(): Buffer | undefined;
@@ -25,7 +25,10 @@ const scratchBytes = 128 * 1024;
 /** Shared by the sockets of this thread. */
 let sharedScratch: Buffer | undefined;
 
-/** Call it once per socket. The result restores `data` events, if no target is outstanding. */
+/**
+ * Call this once per socket. The returned function restores `data` events, if no target is
+ * outstanding.
+ */
 export function readInto(socket: Duplex, reader: SocketReader): () => void {
   let isStopped = false;
   const received = (bytes: Buffer): void => reader.received(bytes);

@@ -1,5 +1,5 @@
 /**
- * Reads what a plain socket has received into several targets at once. Call it only from `filled`
+ * Reads what a plain socket has received into several targets at once. Call this only from `filled`
  * of `readInto`, when the stream holds no bytes itself.
  */
 import { readvSync } from 'node:fs';

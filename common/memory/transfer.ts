@@ -16,7 +16,10 @@ export const unreadBodyBytesMax = 256 * 1024;
 const reservedBytesMin = 16 * 1024;
 /** The kernel takes a response up to this size at once. */
 const smallAnswerBytesMax = 64 * 1024;
-/** Documents and archives leave garbage. Uploads and downloads hold less, and report their own. */
+/**
+ * Documents and archives leave garbage. Uploads and downloads hold less, and report their own
+ * garbage.
+ */
 const collectedBytesMin = 4 * 1024 * 1024;
 /** Clients give up after 30 to 60 s. */
 const waitMsMax = 20_000;
@@ -38,7 +41,10 @@ export const needMemory = (bytes: number): Promise<void> | undefined =>
 export const needDocumentMemory = (bytes: number): Promise<void> | undefined =>
   needMemory(4 * bytes + Math.min(8 * Math.max(0, bytes - 4096), 4 * 1024 * 1024));
 
-/** Of an archive, without its decompressor: a tar header of up to 4 MiB, or its uploads. */
+/**
+ * The memory for extracting an archive, without its decompressor: a tar header of up to 4 MiB, or
+ * its uploads.
+ */
 export const extractionBytes = 4 * 1024 * 1024;
 
 /** No listing reads more entries at once. */
@@ -64,8 +70,8 @@ export const buildAnswer = <T>(build: () => Promise<T>, cost: AnswerCost<NoInfer
   currentTransfer()?.build(build, cost) ?? build();
 
 /**
- * Call it before a listing waits for a foreign store. All such listings count as one tenant of the
- * workspace, so a store that stalls leaves the reserve to the others.
+ * Call this before a listing waits for a foreign store. All such listings count as one tenant of
+ * the workspace, so a store that stalls leaves the reserve to the others.
  */
 export const beginForeignListing = (): Promise<void> | undefined =>
   currentTransfer()?.moveWork(foreignTenant);
@@ -134,7 +140,10 @@ export class Transfer {
     return true;
   }
 
-  /** For a request whose sender is now known. What it holds moves too, if that fits. */
+  /**
+   * For a request whose sender is now known. The memory that the request holds moves to that tenant
+   * too, if it fits.
+   */
   chargeTo(tenant: string, onWait: () => void): void {
     this.onWait = onWait;
     const { gate, held } = this;
@@ -161,7 +170,7 @@ export class Transfer {
     return this.waiting;
   }
 
-  /** An answer that is built for another one is a part of that one's work. */
+  /** An answer that is built for another answer counts as a part of the outer answer's work. */
   async build<T>(build: () => Promise<T>, cost: AnswerCost<T>): Promise<T> {
     if (this.isEnded || this.work !== undefined) return await build();
     for (;;) {

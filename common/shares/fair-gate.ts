@@ -1,7 +1,7 @@
 /**
- * A semaphore with one queue per tenant. Slots are divided as in `Shares`. A free slot goes to the
- * waiting tenant that holds the fewest, round robin among equals. When the queues are full, the
- * tenant with the longest queue loses its newest waiter.
+ * A semaphore with fair queuing: one queue per tenant. Slots are divided as in `Shares`. A free
+ * slot goes to the waiting tenant that holds the fewest, round robin among equals. When the queues
+ * are full, the tenant with the longest queue loses its newest waiter.
  */
 import type { GateOptions } from '../bounds.ts';
 import { Failure } from '../failure.ts';
@@ -50,7 +50,7 @@ export class FairGate {
       const abort = () => {
         this.remove(tenant, waiter);
         reject(this.aborted(signal));
-        // Those behind it may need fewer slots.
+        // The waiters behind the removed waiter may need fewer slots.
         this.admitWaiters();
       };
       const waiter: Waiter = {
@@ -94,7 +94,7 @@ export class FairGate {
   private admitWaiters(): void {
     for (let next = this.neediest(); next !== undefined; next = this.neediest()) {
       const waiter = this.queues.get(next)?.[0];
-      // Those that hold more slots wait behind it, even if they need fewer.
+      // Tenants that hold more slots wait behind this waiter, even if they need fewer.
       if (waiter === undefined || !this.shares.tryTake(next, waiter.slots)) return;
       this.remove(next, waiter);
       this.moveToBack(next);

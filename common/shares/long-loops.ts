@@ -3,9 +3,9 @@
  * event loop, however many there are. A write needs several turns, so its latency depends on their
  * length.
  *
- * The quantum grows with the time that other work took since the last one, so that the loops keep a
- * share of a busy thread. They run in order of arrival: interleaved loops would all end late,
- * and hold their items until then.
+ * The quantum grows with the time that other work took since the last quantum, so that the loops
+ * keep a share of a busy thread. They run in order of arrival: interleaved loops would all end
+ * late, and hold their items until then.
  */
 import type { Clock } from '../clock.ts';
 
@@ -13,7 +13,7 @@ import type { Clock } from '../clock.ts';
 export const stepItems = 64;
 /** A loop that ends within this time never waits. */
 const freeMs = 0.1;
-/** Nor do so few items, which would wait for longer than they take. */
+/** A loop over this few items never waits either, since the wait would be longer than the loop. */
 const freeItemsMax = 4 * stepItems;
 const quantumMsMin = 0.25;
 const quantumMsMax = 5;

@@ -41,7 +41,10 @@ export class RateLimiter {
     if (waitMs > sleepMsMin) await this.clock.sleep(waitMs, signal);
   }
 
-  /** A lower rate keeps the time of the backlog, or what the old rate allowed would block it. */
+  /**
+   * A lower rate keeps the time of the backlog, or the amounts that the old rate allowed would
+   * block the limiter.
+   */
   setRate(perSecond: number, burst = 0): void {
     this.drain();
     if (perSecond < this.perSecond) this.level *= perSecond / this.perSecond;

@@ -1,8 +1,7 @@
 /**
  * An NBD export as a regular file, for programs that do not speak NBD: nbdfuse →
  * qemu-storage-daemon → the server. nbdfuse turns fsync into FLUSH and hole punching into TRIM.
- * QEMU reconnects and resends requests. Both daemons outlive this process, unless the caller asks
- * otherwise.
+ * QEMU reconnects and resends requests. Both daemons outlive this process, unless it stops them.
  *
  * Only child processes may touch the file: this process may be the NBD server, and would wait for
  * itself.

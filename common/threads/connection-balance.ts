@@ -1,8 +1,9 @@
 /**
  * Divides the connections of a process among its workers, in proportion to their weights. A worker
- * keeps a connection that it has accepted if that is within its share, and otherwise passes it to the
- * worker that has the fewest. A busy worker with more than its share of the active ones ends some
- * after their next response, and their clients connect again. A worker without weight ends all.
+ * keeps a connection that it has accepted if it stays within its share, and otherwise passes the
+ * connection to the worker that has the fewest. A busy worker with more than its share of the
+ * active connections closes some after their next response, and their clients connect again. A
+ * worker without weight closes all its connections.
  */
 import { sumOf } from '../amounts.ts';
 import type { Clock } from '../clock.ts';
@@ -11,7 +12,10 @@ import type { Clock } from '../clock.ts';
 export interface ConnectionCounts {
   /** Connections with a recent request. */
   readonly active: Int32Array;
-  /** Those of them that were in one request for a whole interval, or transferred much in it. */
+  /**
+   * The active connections that were in one request for a whole interval, or transferred much in
+   * it.
+   */
   readonly streaming: Int32Array;
   /** Requests and their bytes so far, in units of a small request. */
   readonly work: Float64Array;
@@ -22,7 +26,10 @@ export interface BalanceParts {
   readonly weights: Float32Array;
   readonly self: number;
   readonly clock: Clock;
-  /** Since the previous call. A worker that is not busy keeps its connections. */
+  /**
+   * Whether this worker was busy since the previous call. A worker that is not busy keeps its
+   * connections.
+   */
   wasBusy(): boolean;
 }
 
@@ -35,7 +42,10 @@ interface Connection {
 const checkMs = 100;
 /** Transferring this much costs about as much as a small request. */
 const bytesPerRequest = 128 * 1024;
-/** In one interval. Small requests do not reach it. */
+/**
+ * A connection that transfers this much in one interval counts as streaming. Small requests stay
+ * below this.
+ */
 const streamingBytes = 4 * 1024 * 1024;
 
 export class ConnectionBalance {
@@ -56,7 +66,7 @@ export class ConnectionBalance {
     return this.parts.weights[this.parts.self] === 0;
   }
 
-  /** The worker for a connection that this one has accepted. Counts the connection there. */
+  /** The worker for a connection that this worker has accepted. Counts the connection there. */
   choose(): number {
     const { counts, weights, self } = this.parts;
     const own = Atomics.load(counts.active, self);
@@ -85,7 +95,10 @@ export class ConnectionBalance {
     if (this.active.has(connection)) this.active.set(connection, 'ended');
   }
 
-  /** Publishes the counts until no connection is active, and so corrects those of `choose`. */
+  /**
+   * Publishes the counts until no connection is active, and so corrects the counts that `choose`
+   * has added.
+   */
   look(): void {
     if (this.isLooking) return;
     this.isLooking = true;
@@ -116,7 +129,8 @@ export class ConnectionBalance {
   private shareOf(connections: number): number {
     const { weights, self } = this.parts;
     const fair = (connections * (weights[self] ?? 0)) / sumOf(weights);
-    // With fewer connections than workers, every share is small. Moving one would gain nothing.
+    // With fewer connections than workers, every share is small. Moving a connection would gain
+    // nothing.
     if (fair < 0.5 && connections >= sumOf(weights)) return 0;
     // Without a tolerance of 10 %, large numbers of connections would never settle.
     return Math.floor(1.1 * Math.ceil(fair));

@@ -1,7 +1,7 @@
 /**
- * Shares listeners and connections among threads, as duplicated file descriptors. All threads accept
- * from the one socket that the main thread has bound, so a worker can come and go without resetting
- * a waiting connection, as closing a listener with `SO_REUSEPORT` would.
+ * Shares listeners and connections among threads, as duplicated file descriptors. All threads
+ * accept from the one socket that the main thread has bound, so a worker can come and go without
+ * resetting a waiting connection, as closing a listener with `SO_REUSEPORT` would.
  */
 import { closeSync } from 'node:fs';
 import { createServer, type Server, Socket } from 'node:net';
@@ -25,7 +25,7 @@ export function detachSocket(socket: Socket): number | undefined {
   return copy;
 }
 
-/** Undefined if it has no descriptor, or none is left. */
+/** Undefined if the socket or server has no descriptor, or the process has none left. */
 function copyDescriptorOf(open: Socket | Server): number | undefined {
   const fd: unknown = Reflect.get(open, '_handle')?.fd;
   return typeof fd === 'number' && fd >= 0 ? duplicate(fd) : undefined;
@@ -58,8 +58,8 @@ export function socketPair(): readonly [number, number] {
 }
 
 /**
- * Decides on a new connection, and is true if it took the connection. `detach` gives the descriptor
- * for another thread, or undefined if the connection must stay.
+ * Decides on a new connection, and returns true if it took the connection. `detach` gives the
+ * descriptor for another thread, or undefined if the connection must stay.
  */
 export type TakeConnection = (detach: () => number | undefined) => boolean;
 
@@ -99,12 +99,14 @@ export function divertConnections(address: Address, take: TakeConnection): Diver
 
 /** A worker's end of a shared listener. */
 export interface SharedListener {
-  /** While it does not accept, the other threads do. */
+  /** While this worker does not accept, the other threads do. */
   setAccepting(isAccepting: boolean): void;
   close(): void;
 }
 
-/** The network of a worker. Its servers bind nothing, and get connections from `share` and `accept`. */
+/**
+ * The network of a worker. Its servers bind nothing, and get connections from `share` and `accept`.
+ */
 export class HandoverNet implements Net {
   readonly connect = systemNet.connect;
   readonly connectTls = systemNet.connectTls;
@@ -168,7 +170,7 @@ export class HandoverNet implements Net {
   private serve(address: Address, socket: Socket): void {
     const server = this.servers.get(renderAddress(address));
     this.sockets.add(socket.once('close', () => this.sockets.delete(socket)));
-    // One more for the connection that `listen` counts.
+    // The limit is one higher, for the connection that `listen` counts.
     adopt(server, socket, (server?.maxConnections ?? Infinity) + 1);
   }
 

@@ -6,7 +6,10 @@
  */
 import type { Deadline, TimerWheel } from '../timer-wheel.ts';
 
-/** Resolves when every thread of the process has had a turn. True if one is saturated. */
+/**
+ * Resolves when every thread of the process has completed a turn of its event loop. True if any
+ * thread is saturated.
+ */
 export type PingWorkers = () => Promise<boolean>;
 
 export interface LocalTimeoutParts {
