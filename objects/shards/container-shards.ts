@@ -48,11 +48,15 @@ export interface ContainerShardsParts
   readonly threads: ThreadCalls;
 }
 
+/** In a short step all clients may be waiting, so that none begins a request. */
+const clientsGoneMs = 2_000;
+
 export function createContainerShards(
   parts: ContainerShardsParts,
 ): ContainerShards & Pick<ShardPlanner, 'noteWrite' | 'noteRequest'> {
   const { tables, maps, threads } = parts;
   let requests = 0;
+  let servedMs = Number.NEGATIVE_INFINITY;
   threads.offer('take requests', () => {
     const taken = requests;
     requests = 0;
@@ -79,7 +83,9 @@ export function createContainerShards(
     progress: () => ({ containersMoving: planner.moves.count, rowsMoved: mover.rowsMoved }),
     yieldsToClients: async () => {
       const served = sumOf(await threads.callAll<number>('take requests', []));
-      mover.noteRequests(served);
+      const nowMs = parts.clock.monotonicMs();
+      if (served > 0) servedMs = nowMs;
+      if (served > 0 || nowMs - servedMs > clientsGoneMs) mover.noteRequests(served);
       return served > 0 && !mover.isPreparing;
     },
     work: {

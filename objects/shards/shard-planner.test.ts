@@ -147,6 +147,8 @@ test('beside clients, a move rests only once rows move, and has few of them in f
     await objects.put({ container, name: 'one', body: Buffer.from('x') });
     await shards.work.step(signal);
     rests.push(await shards.yieldsToClients());
+    // A moment without a request does not end the slow pace.
+    expect(await shards.yieldsToClients()).toBe(false);
   } while ((await shards.moving()).length > 0);
   expect(rests).toEqual([false, false, true, true]);
   expect(new Set(carry.mock.calls.map(([{ atOnceMax }]) => atOnceMax))).toEqual(new Set([16]));
