@@ -171,7 +171,8 @@ export class Scaling {
     }
     if (from === workersMin || !this.isDue('fewer', rate, nowMs)) return undefined;
     // Taking back a whole step of growth delays requests, so it is tried once for each load.
-    const isDoubted = !isSmall('fewer') && differ(rate, this.confirmedRate);
+    const isDoubted =
+      this.confirmedRate === 0 || (!isSmall('fewer') && differ(rate, this.confirmedRate));
     if (isDoubted) this.confirmedRate = rate;
     const share = isDoubted ? 1 / growthFactor : isSmall('fewer') ? 3 / 4 : 1 / 2;
     const to = Math.max(workersMin, Math.min(useful, Math.floor(from * share)));
