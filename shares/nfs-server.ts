@@ -31,7 +31,7 @@ export class NfsServer {
       netconfig,
     });
     const start = `ln -sf /proc/mounts /etc/mtab
-      exec ganesha.nfsd -F -L STDERR -N NIV_WARN -f /etc/ganesha.conf -p /run/ganesha.pid`;
+      exec ganesha.nfsd -F -L STDERR -f /etc/ganesha.conf -p /run/ganesha.pid`;
     const wasRunning = await this.daemon.ensure({
       command: ['sh', '-ec', start],
       address: terms.address,
@@ -49,7 +49,8 @@ export class NfsServer {
 
 /**
  * A client reclaims its locks only from the same owner and scope. An idle one renews its lease
- * within 10 s, and so notices a new server within the grace period.
+ * within 7 s, and so notices a new server within the grace period. Linux retries after 12.7 s of
+ * grace, and then not before 25.5 s.
  */
 function renderConfig({ id: owner, name, smb, networks, address, snapshots }: NfsTerms): string {
   // Ganesha reads a prefix of length 0 as a single address.
@@ -81,8 +82,8 @@ function renderConfig({ id: owner, name, smb, networks, address, snapshots }: Nf
 NFSv4 {
   Server_Owner = "${owner}";
   Server_Scope = "${owner}";
-  Lease_Lifetime = 15;
-  Grace_Period = 15;
+  Lease_Lifetime = 10;
+  Grace_Period = 10;
   Only_Numeric_Owners = true;
   RecoveryBackend = fs;
   RecoveryRoot = "/shares/volume/nfs";

@@ -18,11 +18,12 @@ test('a key that is no plain user name gets no account', () => {
 });
 
 test('a chosen key does not displace a generated one that differs in case', () => {
-  for (const keys of [
-    ['ab12', 'AB12', 'aB12'],
-    ['AB12', 'aB12', 'ab12'],
-  ])
-    expect(usableLogins(keys.map(loginOf))).toEqual([loginOf('ab12')]);
+  for (const [real, chosen] of [
+    ['AB12'.repeat(5), 'ab12'.repeat(5)],
+    ['ab12'.repeat(8), 'AB12'.repeat(8)],
+  ] as const)
+    for (const keys of [[real, chosen], [chosen, real]])
+      expect(usableLogins(keys.map(loginOf))).toEqual([loginOf(real)]);
 });
 
 test("a group keeps its number when another project's accounts go", () => {

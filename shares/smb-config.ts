@@ -16,11 +16,12 @@ export const ownerId = 65_534;
 
 /**
  * The keys that can be user names. Users may choose their keys, and SMB ignores case, so of two
- * that differ only in case the one nearer to a generated key, which is in lower case, wins.
+ * that differ only in case, the one that has the form of a generated key wins.
  */
 export function usableLogins(logins: readonly Login[]): Login[] {
   const valid = logins.filter(({ accessKey }) => /^[a-z\d][\w.-]{0,63}$/i.test(accessKey));
-  const sorted = valid.toSorted((one, other) => (one.accessKey < other.accessKey ? -1 : 1));
+  const rankOf = ({ accessKey }: Login) => Number(/^(?:[A-Z\d]{20}|[a-f\d]{32})$/.test(accessKey));
+  const sorted = valid.toSorted((one, other) => rankOf(one) - rankOf(other));
   return [...new Map(sorted.map((one) => [one.accessKey.toLowerCase(), one])).values()];
 }
 

@@ -1,10 +1,9 @@
 /** Tells the machines the plan, again and again, since they keep it only in memory. */
 
-import { type Clock, type Logger, startJob, unlessLate, type WakeableJob } from '#common';
+import { type Clock, isFailure, type Logger, startJob, unlessLate, type WakeableJob } from '#common';
 import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
 import type { Db } from '../database.ts';
 import type { VolumeEngine } from '../engine.ts';
-import { ignoreMissingResource } from '../workflows/missing.ts';
 import { isDiscarded, listShareRows, type ShareRow, termsOf } from './share-rules.ts';
 
 export interface ShareAccess extends ShareServers {
@@ -85,7 +84,10 @@ export class SharePublisher {
       const { id } = row;
       // No machine creates the attachment, so one with an old plan cannot take a deleted share.
       if (!served.some((one) => one.id === id))
-        await ignoreMissingResource(() => engine.attach({ id, volume: id, note: 'share' }));
+        await engine.attach({ id, volume: id, note: 'share' }).catch((error: unknown) => {
+          // As while it is being restored. Its server reports that, and the other shares go on.
+          if (!isFailure(error) || error.kind === 'bug') throw error;
+        });
       plan.push(await this.planOf(row));
     }
     this.planned = plan.length;

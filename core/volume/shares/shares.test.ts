@@ -67,6 +67,19 @@ test("no request gives a share's volume another writer or other content", async 
   await ask(201, `POST /volumes/${volume.id}/exports`, { export: {} });
 });
 
+test("the copy of a share's group has no share", async () => {
+  const { id } = await create('grouped');
+  const ofType = (await ask(202, 'POST /group_types', { group_type: { name: 'any' } }, 'admin')).body;
+  const { volume_type: type } = (await ask(200, `GET /volumes/${id}`)).body.volume;
+  const spec = { group_type: ofType.group_type.id, volume_types: [type] };
+  const { group } = (await ask(202, 'POST /groups', { group: spec })).body;
+  await ask(202, `PUT /groups/${group.id}`, { group: { add_volumes: id } });
+  await cloud.settled();
+  await ask(202, 'POST /groups/action', { 'create-from-src': { source_group_id: group.id } });
+  const { shares } = (await ask(200, 'GET /shares')).body;
+  expect(shares.filter(({ name }: { name: string }) => name === 'grouped')).toHaveLength(1);
+});
+
 test('a share is closed to NFS by default, and invisible to other projects', async () => {
   const { id, nfs } = await create('private');
   expect(nfs).toBeNull();

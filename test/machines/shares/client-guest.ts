@@ -17,7 +17,7 @@ export async function buildClientFiles(folder: string): Promise<void> {
     for deb in *.deb; do dpkg-deb -x $deb tree; done
     [ -d tree/lib ] || ln -s usr/lib tree/lib
     version=$(ls tree/lib/modules); depmod -b tree $version
-    mkdir -p root/bin root/proc root/dev root/nfs root/smb root/mnt
+    mkdir -p root/bin root/proc root/dev root/run root/nfs root/smb root/mnt
     cp tree/boot/vmlinuz-* vmlinuz; cp $(find tree -path "*/bin/busybox" -type f) root/bin/
     modprobe -d $PWD/tree -S $version -a --show-depends ${modules} | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
       while read file; do cp $file root/; echo /$(basename $file); done > root/modules

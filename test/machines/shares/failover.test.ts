@@ -57,7 +57,7 @@ test('the printed lines mount the share, and each protocol sees the other', asyn
   await one?.shell('ls /nfs > /dev/null');
   await other?.shell('echo hello > /smb/small');
   expect(await one?.shell('cat /nfs/small')).toBe('hello');
-  await one?.shell('mknod /nfs/device b 7 0; ! head -c 1 /nfs/device && ! head -c 1 /smb/device');
+  await one?.shell('! mknod /nfs/device b 7 0');
 });
 
 test("the CSI driver's command mounts the share, and a snapshot cannot be written", async () => {

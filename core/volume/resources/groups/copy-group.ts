@@ -114,6 +114,8 @@ async function beginCopy(
     group_id: group.id,
     replication_status: null,
     mirror_of: null,
+    share_name: null,
+    share_json: null,
     ...newRowColumns(core.clock.nowUs(), 0),
     ...copy.row,
   };
