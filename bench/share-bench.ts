@@ -1,4 +1,5 @@
 /** `pileus bench shares`: a share beside the same daemons on a local folder. */
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,7 @@ import { silentLogger, systemClock, systemNet } from '#common';
 import { runTool } from '#common/system/tools';
 import { NfsServer } from '../shares/nfs-server.ts';
 import { SmbServer } from '../shares/smb-server.ts';
+import { transferOverNfs } from './nfs-client.ts';
 import { integerOption } from './scale/number-options.ts';
 import { BenchCloud } from './scale/stores/bench-cloud.ts';
 import { renderFigure, renderTable } from './table.ts';
@@ -28,16 +30,18 @@ interface Target {
 }
 
 const host = '127.0.0.1';
+/** Over NFS 4, libnfs 4 cannot encode a write of 4 KiB, so no row writes a large file with it. */
+const smallBytes = 3_072;
 
 export const sharesCommand = (print: (text: string) => void): Command =>
   new Command('shares')
     .description(
-      'compare a share with Samba and Ganesha on a local disk; needs root, smbclient and fio',
+      'compare a share with Samba and Ganesha on a local disk; needs root, smbclient and libnfs',
     )
     .option('--folder <dir>', 'on the disk for both', tmpdir())
     .option('--port-base <n>', 'first of 24 ports', integerOption(1_024, 65_000), 18_080)
     .option('--rounds <n>', 'runs of each row', integerOption(1, 100), 3)
-    .option('--files <n>', 'number of files of 4 KiB', integerOption(1, 100_000), 1_000)
+    .option('--files <n>', 'number of files of 3 KiB', integerOption(1, 100_000), 1_000)
     .option('--mebibytes <n>', 'size of the large file', integerOption(1, 2_047), 512)
     .action(async (options: Options) => {
       await using opened = new AsyncDisposableStack();
@@ -45,21 +49,17 @@ export const sharesCommand = (print: (text: string) => void): Command =>
       const targets = await startTargets(root, options, opened);
       fs.mkdirSync(join(root, 'small'));
       for (let at = 0; at < options.files; at++)
-        fs.writeFileSync(join(root, 'small', `f${at}`), randomBytes(4_096));
+        fs.writeFileSync(join(root, 'small', `f${at}`), randomBytes(smallBytes));
       fs.writeFileSync(join(root, 'large'), randomBytes(options.mebibytes * 2 ** 20));
       const lines = [];
-      for (const [name, units, commandOf] of rowsOf(options)) {
+      for (const [name, units, run] of rowsOf(root, options)) {
         const rates = targets.map((): number[] => []);
         for (let round = 0; round < options.rounds; round++)
           for (const [at, target] of targets.entries()) {
             // What an earlier run has left in a cache must not be written during this one.
             await runTool(['sync'], { timeoutMs: Infinity });
             const startMs = performance.now();
-            await runTool(commandOf(target, round), {
-              cwd: root,
-              timeoutMs: Infinity,
-              outputBytesMax: 2 ** 26,
-            });
+            await run(target, round);
             rates[at]?.push(units / ((performance.now() - startMs) / 1000));
           }
         const [share = 0, local = 0] = rates.map(
@@ -71,43 +71,51 @@ export const sharesCommand = (print: (text: string) => void): Command =>
     });
 
 /** NFS syncs each file that it writes, and smbclient none. Reads come from the server's cache. */
-function rowsOf({ files, mebibytes }: Options) {
-  type Run = (target: Target, round: number) => string[];
+function rowsOf(cwd: string, { files, mebibytes }: Options) {
+  type Run = (target: Target, round: number) => unknown;
   const smb =
     (commands: string): Run =>
-    ({ smbPort, login }, round) => [
-      ...['smbclient', `//${host}/bench`, '-p', `${smbPort}`, '-U', login],
-      ...['-c', `prompt; ${commands.replaceAll('ROUND', `${round}`)}`],
-    ];
+    ({ smbPort, login }, round) => {
+      const script = `prompt; ${commands.replaceAll('ROUND', `${round}`)}`;
+      const command = [
+        'smbclient',
+        `//${host}/bench`,
+        '-p',
+        `${smbPort}`,
+        '-U',
+        login,
+        '-c',
+        script,
+      ];
+      return runTool(command, { cwd, timeoutMs: Infinity, outputBytesMax: 2 ** 26 });
+    };
   const nfs =
-    (job: string): Run =>
-    ({ nfsPort }, round) => [
-      ...['fio', '--ioengine=nfs', `--nfs_url=nfs://${host}/bench?version=4&nfsport=${nfsPort}`],
-      ...job.replace('ROUND', `${round}`).split(' '),
-    ];
-  const small = `--name=smallROUND --nrfiles=${files} --filesize=4k --bs=4k --openfiles=1 --create_on_open=1`;
-  const large = `--name=largeROUND --size=${mebibytes}m --bs=256k --iodepth=8 --create_on_open=1`;
+    (pathsOf: (round: number) => string[], bytes: number, isWrite: boolean): Run =>
+    ({ nfsPort }, round) => {
+      const url = `nfs://${host}/bench?version=4&nfsport=${nfsPort}`;
+      transferOverNfs(url, { paths: pathsOf(round), bytes, isWrite });
+    };
+  const small = (round: number) => Array.from({ length: files }, (_, at) => `/${round}-${at}`);
   return [
-    ['SMB: write 4 KiB, files/s', files, smb('mkdir ROUND; cd ROUND; lcd small; mput *')],
-    ['SMB: read 4 KiB, files/s', files, smb('cd ROUND; lcd small; mget *')],
+    ['SMB: write 3 KiB, files/s', files, smb('mkdir ROUND; cd ROUND; lcd small; mput *')],
+    ['SMB: read 3 KiB, files/s', files, smb('cd ROUND; lcd small; mget *')],
     ['SMB: write one file, MiB/s', mebibytes, smb('put large large')],
     ['SMB: read one file, MiB/s', mebibytes, smb('get large /dev/null')],
-    ['NFS: write 4 KiB, files/s', files, nfs(`${small} --rw=write`)],
-    ['NFS: read 4 KiB, files/s', files, nfs(`${small} --rw=read`)],
-    ['NFS: write one file, MiB/s', mebibytes, nfs(`${large} --rw=write`)],
-    ['NFS: read one file, MiB/s', mebibytes, nfs(`${large} --rw=read`)],
+    ['NFS: write 3 KiB, files/s', files, nfs(small, smallBytes, true)],
+    ['NFS: read 3 KiB, files/s', files, nfs(small, smallBytes, false)],
+    ['NFS: read one file, MiB/s', mebibytes, nfs(() => ['/large'], mebibytes * 2 ** 20, false)],
   ] as const;
 }
 
 async function startTargets(root: string, options: Options, opened: AsyncDisposableStack) {
-  const { portBase, mebibytes, rounds } = options;
+  const { portBase, mebibytes } = options;
   const ofShare = { smbPort: portBase + 20, nfsPort: portBase + 21 };
   const ofLocal = { smbPort: portBase + 22, nfsPort: portBase + 23 };
   const cloud = new BenchCloud({ data: join(root, 'data'), portBase });
   cloud.configure({ shares: ofShare });
   opened.defer(() => cloud.down());
   const { access_key: accessKey, secret_key: secretKey } = (await cloud.up()).s3;
-  const size = `${4_096 + mebibytes * (rounds + 1)}MiB`;
+  const size = `${4_096 + 2 * mebibytes}MiB`;
   await cloud.command('share', 'create', 'bench', '--size', size, '--nfs', host);
 
   const served = join(root, 'served');

@@ -22,7 +22,10 @@ test('a chosen key does not displace a generated one that differs in case', () =
     ['AB12'.repeat(5), 'ab12'.repeat(5)],
     ['ab12'.repeat(8), 'AB12'.repeat(8)],
   ] as const)
-    for (const keys of [[real, chosen], [chosen, real]])
+    for (const keys of [
+      [real, chosen],
+      [chosen, real],
+    ])
       expect(usableLogins(keys.map(loginOf))).toEqual([loginOf(real)]);
 });
 

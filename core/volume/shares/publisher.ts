@@ -1,6 +1,13 @@
 /** Tells the machines the plan, again and again, since they keep it only in memory. */
 
-import { type Clock, isFailure, type Logger, startJob, unlessLate, type WakeableJob } from '#common';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  startJob,
+  unlessLate,
+  type WakeableJob,
+} from '#common';
 import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
 import type { Db } from '../database.ts';
 import type { VolumeEngine } from '../engine.ts';

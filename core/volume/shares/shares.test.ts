@@ -69,7 +69,8 @@ test("no request gives a share's volume another writer or other content", async 
 
 test("the copy of a share's group has no share", async () => {
   const { id } = await create('grouped');
-  const ofType = (await ask(202, 'POST /group_types', { group_type: { name: 'any' } }, 'admin')).body;
+  const ofType = (await ask(202, 'POST /group_types', { group_type: { name: 'any' } }, 'admin'))
+    .body;
   const { volume_type: type } = (await ask(200, `GET /volumes/${id}`)).body.volume;
   const spec = { group_type: ofType.group_type.id, volume_types: [type] };
   const { group } = (await ask(202, 'POST /groups', { group: spec })).body;

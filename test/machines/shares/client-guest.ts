@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { runOk } from '../../support/cloud.ts';
 import { BOOT_MS, Guest } from '../../support/guest.ts';
 
-const modules = 'virtio_pci virtio_net nfsv4 cifs nls_utf8 cmac gcm ccm ctr ghash hmac sha512_generic';
+const modules =
+  'virtio_pci virtio_net nfsv4 cifs nls_utf8 cmac gcm ccm ctr ghash hmac sha512_generic';
 
 /** Writes `vmlinuz` and `initrd` into `folder`. */
 export async function buildClientFiles(folder: string): Promise<void> {
