@@ -66,5 +66,5 @@ test('a worker accepts from the shared listener, and no connection is lost when 
   keeping.setAccepting(true);
   expect(await queued).toBe('worker');
   keeping.close();
-  await expect(ask()).rejects.toThrow('ECONNREFUSED');
+  await expect(ask()).rejects.toMatchObject({ code: 'ECONNREFUSED' });
 });

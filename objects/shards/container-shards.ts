@@ -34,7 +34,7 @@ export interface ContainerShards {
   moving(): Promise<readonly ShardState[]>;
   /** Local counters; reads no rows. */
   progress(): { readonly containersMoving: number; readonly rowsMoved: number };
-  /** Follows a step of `work`. Adapts its pace to this process's clients, and says whether to rest. */
+  /** Follows a step of `work`. Adapts its pace to the clients, and says whether to rest. */
   yieldsToClients(): Promise<boolean>;
   readonly work: BackgroundWork;
   /** For a worker that does not run `work`: requests resharding, but moves no rows. */
