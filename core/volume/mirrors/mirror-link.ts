@@ -82,7 +82,7 @@ export interface Lineage {
 
 /** The attributes that another region needs to create a volume. */
 export interface VolumeDescription {
-  readonly row: Omit<VolumeRow, 'needs_adoption' | 'kept_gib'>;
+  readonly row: Omit<VolumeRow, 'needs_adoption' | 'kept_gib' | 'share_name' | 'share_json'>;
   readonly type: TypeRow;
   readonly qos: QosRow | undefined;
   readonly group: { readonly row: GroupRow; readonly type: GroupTypeRow } | undefined;

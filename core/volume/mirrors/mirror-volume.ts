@@ -30,7 +30,8 @@ const idle = {
 
 export async function describeVolume(db: Db | Tx, id: string): Promise<VolumeDescription> {
   // A region stores every column that it receives, and these describe only the local copy.
-  const { needs_adoption: _, kept_gib: __, ...row } = await requireVolumeRow({ db }, id);
+  const { needs_adoption: _, kept_gib: __, ...own } = await requireVolumeRow({ db }, id);
+  const { share_name: _name, share_json: _terms, ...row } = own;
   const type = await requireType(db, row.type_id);
   const qos =
     type.qos_id === null ? undefined : await findRow(db, 'volume_qos', { id: type.qos_id });
