@@ -32,9 +32,8 @@ const folderAt = ({ parts }: S3Requests): Attributes => ({
 
 async function fetchDocument(s3: S3Requests, call: Call): Promise<XmlNode | undefined> {
   const text = (await s3.send(call)).body.toString();
-  return parseStoredXml(text.slice(text.indexOf('?>') + 2)).children(
-    call.operation === 'ListBuckets' ? 'ListAllMyBucketsResult' : 'ListBucketResult',
-  )[0];
+  const root = parseStoredXml(text.slice(text.indexOf('?>') + 2));
+  return root.child('ListBucketResult') ?? root.child('ListAllMyBucketsResult');
 }
 
 /** One page of keys and common prefixes, with their whole names. */

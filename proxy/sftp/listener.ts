@@ -1,5 +1,5 @@
 /** The SFTP listener. It is loaded only if SFTP is on. */
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { type Address, type Net, Shares } from '#common';
 import { noteEnded } from '../request-log/note-ended.ts';
 import type { RequestRecorder } from '../request-log/recorder.ts';
@@ -50,9 +50,8 @@ export async function listenSftp(options: SftpOptions): Promise<SftpServer> {
   });
   await options.net.listen(server, options.address);
   server.on('error', (err) => options.log.warn({ err }, 'cannot accept an SSH connection'));
-  const bound = server.address();
   return {
-    port: typeof bound === 'object' && bound !== null ? bound.port : 0,
+    port: (server.address() as AddressInfo).port,
     close: async () => {
       const closed = new Promise((resolve) => server.close(resolve));
       for (const { socket } of open) socket.destroy();

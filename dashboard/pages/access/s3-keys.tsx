@@ -86,6 +86,7 @@ export const S3Keys = ({ areSsh = false }) => (
       deleteAction(
         { id: key.id, name: key.name || (fingerprintOf(key.access) ?? key.access) },
         deleteS3Key,
+        areSsh,
       ),
     ]}
   />

@@ -7,6 +7,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readProcessFile } from '#common/system/processes';
+import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
+import { readProcesses, withDescendants } from '../../../bench/processes.ts';
 import { writeFiles } from '../../../bench/transfers/transfer-bench.ts';
 import { followSftpGuide } from '../../conformance/guides/sftp-guide.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
@@ -22,9 +25,12 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => cloud?.remove());
 
+/** Of the largest process below the supervisor. */
 function peakMebibytes(): number {
-  const pid = fs.readFileSync(join(cloud.data, 'run', 'pid'), 'utf8').trim();
-  return Number(/VmHWM:\s+(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024;
+  const pids = withDescendants(readProcesses(), [findRunningPid(dataFolder(cloud.data)) ?? -1]);
+  const peakOf = (pid: number) =>
+    Number(/VmHWM:\s+(\d+)/.exec(readProcessFile(pid, 'status'))?.[1] ?? 0);
+  return Math.max(...[...pids].map(peakOf)) / 1024;
 }
 
 test.each(sftpClients)(
@@ -34,6 +40,7 @@ test.each(sftpClients)(
     fs.rmSync(join(site.cwd, 'copy'), { recursive: true, force: true });
     writeFiles(join(site.cwd, 'source'), { files: 1, fileBytes });
     const before = peakMebibytes();
+    expect(before).toBeGreaterThan(50);
     await copyBothWays(site, client);
     await runOk('cmp', ['source/file-0', 'copy/file-0'], site);
     console.log(
