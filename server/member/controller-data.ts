@@ -6,6 +6,7 @@ import { TrafficCounts } from '#proxy/traffic';
 import type { ControlCalls, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { MemberAccess } from './member-access.ts';
 
+type ShareCalls = Pick<DataPlane['shares'], 'serve' | 'flush'>;
 type DataCalls = Pick<DataPlane, 'takeTraffic'> & Pick<DataPlane['hosts'], 'dismiss'>;
 
 export function controllerData(
@@ -18,8 +19,8 @@ export function controllerData(
 ): () => DataPlane {
   const { mesh, identity } = core;
   mesh.offer<DataCalls>('data', { takeTraffic: data.takeTraffic, dismiss: data.hosts.dismiss });
-  mesh.offer<DataPlane['shares']>('shares', data.shares);
-  const onAll = async <Answer>(invoke: (server: DataPlane['shares']) => Promise<Answer>) => {
+  mesh.offer<ShareCalls>('shares', data.shares);
+  const onAll = async <Answer>(invoke: (server: ShareCalls) => Promise<Answer>) => {
     const [own, others] = await Promise.all([invoke(data.shares), mesh.gather('shares', invoke)]);
     return [own, ...others.values()];
   };
