@@ -6,7 +6,7 @@ function listed(etags: readonly string[], etag: string): boolean {
   return etags.some((candidate) => candidate === '*' || candidate.toLowerCase() === etag);
 }
 
-/** The ETag that clients see. For a static large object it is that of its segments. */
+/** The ETag that clients see. For a static large object it derives from the segments. */
 export function publicEtag(info: ObjectInfo): string {
   return (info.kind === 'slo' ? info.system['slo-etag'] : undefined) ?? info.etag;
 }

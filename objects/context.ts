@@ -33,9 +33,9 @@ export interface ObjectContext {
   readonly lossEpoch: () => number;
   /** True until the restore of the cloud is reviewed: a backup's expiry times may be outdated. */
   readonly holdsExpiry?: () => boolean;
-  /** Whether every machine reads compressed blobs. Without it, none is written. */
+  /** Whether every machine reads compressed blobs. If absent, no compressed blob is written. */
   readonly allReadCompressed?: () => boolean;
-  /** Whether every machine removes `privateObjectsField`. If not, no new bucket gets it. */
+  /** Whether every machine removes `privateObjectsField`. If not, no new bucket gets the field. */
   readonly allNotePublicAcls?: () => boolean;
   readonly startMd5?: () => RunningMd5;
   readonly frames: FrameReader;
@@ -64,7 +64,10 @@ export interface ObjectContext {
   /** The budget of `spareBodyBytes`, shared between accounts. */
   readonly spareBodyMemory: SpareBodyMemory;
   readonly encryption: ObjectEncryption;
-  /** Random, and the same in all workers. It distinguishes this process's claims from others. */
+  /**
+   * A random ID that is the same in all workers. It distinguishes this process's claims from
+   * others.
+   */
   readonly processId: string;
   readonly sole: SoleCoordinator;
   readonly fences: ContainerFences;

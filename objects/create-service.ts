@@ -71,17 +71,17 @@ export interface ObjectServiceOptions
   readonly secret?: MasterSecret;
   /** The number of devices. Without it, erasure-coded policies are refused. */
   readonly deviceCount?: () => number;
-  /** Those that take new data. Without them, background work leaves no headroom. */
+  /** The devices that take new data. If absent, background work leaves no headroom. */
   readonly devices?: Devices;
-  /** That of the cluster map, which has none until a loss is accepted. */
+  /** The cluster map's loss epoch, which is undefined until a loss is accepted. */
   readonly lossEpoch?: () => number | undefined;
   readonly holdsExpiry?: () => boolean;
   /** Without it, nothing is compressed. */
   readonly allReadCompressed?: () => boolean;
   readonly allNotePublicAcls?: () => boolean;
-  /** Set if each worker has a service. The main thread's outlives the others. */
+  /** Set if each worker has a service. The main thread's service outlives the others. */
   readonly workers?: ObjectWorkers | undefined;
-  /** The folder of the deletion queues. Without it, a stop loses them. */
+  /** The folder of the deletion queues. Without it, a stop loses their entries. */
   readonly deletions?: WorkFolder;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;

@@ -18,8 +18,8 @@ export async function noteExpiry(
   // The write may compute its expiry a moment later.
   const dueS = deleteAtS + 1;
   const name = `${account}/${container}/${object}`;
-  // The job never returns to an hour that it has left. While the time is not confirmed, its
-  // present hour is one of two.
+  // The job never returns to an hour that it has left. While the time is not confirmed, the job may
+  // be in either of two hours.
   const hourAt = (nowUs: number) => Math.floor(Math.max(dueS, nowUs / 1_000_000) / hourS);
   for (const hour of new Set([clock.earliestUs(), clock.latestUs()].map(hourAt)))
     await records.update({ kind: 'swift', owner: expirySet(hour), name }, () => `${dueS}`, options);

@@ -1,6 +1,7 @@
 /**
- * Static large objects, whose manifest lists their segments, and dynamic ones, which consist of all
- * objects under a prefix. A segment that has changed fails the read, so versions are never mixed.
+ * Static large objects, whose manifest lists their segments, and dynamic large objects, which
+ * consist of all objects under a prefix. A segment that has changed fails the read, so versions are
+ * never mixed.
  */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -60,8 +61,9 @@ const pageMax = pageEntriesMax;
 export const manifestField = 'x-object-manifest';
 
 /**
- * A metadata update can set or remove the prefix that makes an object dynamic. That has no effect
- * on a locked version, which may get the update from a region that had not yet seen the lock.
+ * A metadata update can set or remove the prefix that makes an object dynamic. Such an update has
+ * no effect on a locked version, which may get the update from a region that had not yet seen the
+ * lock.
  */
 export function isDynamic({ kind, system }: ObjectInfo): boolean {
   if (system[manifestField] === undefined) return false;
@@ -102,7 +104,7 @@ export async function readSegments(stored: StoredObject): Promise<readonly Manif
       cause,
     });
   if (stored.info.size > manifestBytesMax * 2) throw malformed();
-  // As chunks, joined, as text, and parsed.
+  // The manifest is held four times: as chunks, joined, as text, and parsed.
   await needMemory(4 * stored.info.size);
   const chunks: Buffer[] = [];
   for await (const chunk of stored.read(0, stored.info.size)) chunks.push(chunk);
@@ -116,7 +118,7 @@ export async function readSegments(stored: StoredObject): Promise<readonly Manif
   return parsed;
 }
 
-/** The containers that a large object's manifest names. Only a static one is opened. */
+/** The containers that a large object's manifest names. Only a static large object is opened. */
 export async function segmentContainersOf(
   info: ObjectInfo,
   open: () => Promise<StoredObject>,
@@ -206,7 +208,7 @@ async function openSegment(
   }
 }
 
-/** Transient failures. Any other means that the segments no longer match the manifest. */
+/** Transient failures. Any other failure means that the segments no longer match the manifest. */
 const retried: ReadonlySet<FailureKind> = new Set(['busy', 'unreachable', 'closed', 'bug']);
 
 async function* readSegment(
@@ -295,7 +297,7 @@ const segmentsOf = async (options: AssembleOptions, manifest: StoredObject) =>
     ? (await dynamicSegments(options, manifest)).segments
     : await readSegments(manifest);
 
-/** Opens and checks the segments of a manifest, and nested ones, each once. */
+/** Opens and checks the segments of a manifest, and nested manifests, each once. */
 export async function* openSegments(
   options: AssembleOptions,
   manifest: StoredObject,

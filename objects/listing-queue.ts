@@ -3,7 +3,8 @@
  * but the rows that they all hold make every garbage collection, and so every other request,
  * slower.
  *
- * A listing counts as long if the last one with the same key was. Others never wait.
+ * A listing counts as long if the last listing with the same key was long. Short listings never
+ * wait.
  */
 import type { Clock } from '#common';
 import type { Page } from './fields.ts';

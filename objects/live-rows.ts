@@ -35,7 +35,9 @@ export function isExpired(context: ObjectContext, info: ObjectInfo): boolean {
   return !(isRestoreId(originOf(info)?.importId ?? '') && context.holdsExpiry?.() === true);
 }
 
-/** Expiry makes a version noncurrent, but removes the `null` version unless that is locked. */
+/**
+ * Expiry makes a version noncurrent, but removes the `null` version unless that version is locked.
+ */
 export function isRemovedByExpiry(context: ObjectContext, info: ObjectInfo): boolean {
   const isNull = (info.versionId ?? 'null') === 'null';
   return isNull && isExpired(context, info) && !isLocked(info, context.clock);

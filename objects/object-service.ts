@@ -15,7 +15,7 @@ export interface WriteKey extends BodyKey {
 export interface ObjectRef {
   readonly container: Container;
   readonly name: string;
-  /** For a put, a deletion or a lending by the service that owns an internal container. */
+  /** Set for a put, a deletion or a lending by the service that owns an internal container. */
   readonly isOwner?: boolean;
 }
 
@@ -80,11 +80,11 @@ export interface WriteConditions {
 /** The size and MD5 of a received body. */
 export interface ReceivedBody {
   readonly size: number;
-  /** Hex. */
+  /** In hexadecimal. */
   readonly md5: string;
 }
 
-/** The fields that are stored with an object. Absent ones are empty. */
+/** The fields that are stored with an object. Absent fields are empty. */
 export interface ObjectFields {
   readonly contentType?: string;
   readonly metadata?: Fields;
@@ -107,7 +107,7 @@ export interface BodyFraming {
 export interface BodySource extends AsyncIterable<Buffer> {
   /**
    * Returns the next pooled chunk, or undefined at the end. `sizeOf` is called once bytes have
-   * arrived, and gives its largest size. Large chunks are aligned for direct I/O.
+   * arrived, and gives the chunk's largest size. Large chunks are aligned for direct I/O.
    */
   nextChunk?(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined>;
   /** A reader that stops calling `nextChunk` before the end calls this, to free pooled memory. */
@@ -117,19 +117,21 @@ export interface BodySource extends AsyncIterable<Buffer> {
 }
 
 export interface PutObject extends ObjectRef, ObjectFields {
-  /** If it throws, nothing becomes visible. Chunks are neither changed nor retained. */
+  /**
+   * If reading the body throws, nothing becomes visible. Chunks are neither changed nor retained.
+   */
   readonly body: Buffer | BodySource;
-  /** What `body` reads. Its blobs are shared where possible. */
+  /** The stored object that `body` reads. That object's blobs are shared where possible. */
   readonly copyOf?: CopiedBytes | undefined;
   /** If set, a shorter or longer body fails. */
   readonly length?: number;
-  /** Hex. */
+  /** In hexadecimal. */
   readonly expectedMd5?: string;
   readonly conditions?: WriteConditions;
   readonly kind?: ObjectKind;
-  /** Lets full devices accept it. For an empty object that records a deletion. */
+  /** Lets full devices accept the put. This is for an empty object that records a deletion. */
   readonly frees?: boolean;
-  /** Enlarged before any bytes beyond it are stored. Its owner releases it. */
+  /** The put enlarges the claim before it stores bytes beyond it. The caller releases the claim. */
   readonly quota?: QuotaClaim;
   /** Encrypts the body, and adds the encryption fields to the object. */
   readonly encryption?: WriteKey;
@@ -159,22 +161,24 @@ export interface BlobOrigin {
   readonly blobs: readonly BodyBlob[];
   /** When the row was read, by the monotonic clock. */
   readonly openedMs: number;
-  /** Fails unless the row still has the blobs. Afterwards it states that they are shared. */
+  /**
+   * Fails unless the row still has the blobs. Afterwards the row states that its blobs are shared.
+   */
   confirm(frees: boolean): Promise<void>;
 }
 
 export interface CopiedBytes {
-  /** The caller must already be authorized to read it. */
+  /** The caller must already be authorized to read the object. */
   readonly object: StoredObject;
   /** The body computes a checksum, and must be read even if the blobs are shared. */
   readonly needsReading?: boolean;
 }
 
 export interface CopyObject {
-  /** The caller must already be authorized to read it. */
+  /** The caller must already be authorized to read the source. */
   readonly source: StoredObject;
   readonly target: ObjectRef;
-  /** Replaces all of the source's fields; without it they are kept. */
+  /** Replaces all of the source's fields; if absent, the source's fields are kept. */
   readonly fields?: ObjectFields;
   readonly conditions?: WriteConditions;
   readonly encryption?: WriteKey;
@@ -212,17 +216,20 @@ export interface UpdateOptions extends VersionChoice {
   readonly keepModified?: boolean;
   /** System fields that the update sets even if they keep their value, for concurrent updates. */
   readonly sets?: readonly string[];
-  /** The update only sets the object lock, which an asynchronous bucket's home decides. */
+  /** The update only sets the object lock, which an asynchronous bucket's home region decides. */
   readonly changesLock?: boolean;
   /** Lets the update weaken a retention in governance mode. The caller must be authorized. */
   readonly bypassGovernance?: boolean;
-  /** Lets full devices accept it. For changes that allow a deletion, such as an expiry time. */
+  /**
+   * Lets full devices accept the update. This is for changes that allow a deletion, such as an
+   * expiry time.
+   */
   readonly frees?: boolean;
 }
 
 /** The version that is about to be deleted, read atomically with the deletion. */
 export interface DeletionCandidate {
-  /** With its current settings. */
+  /** The container with its current settings. */
   readonly container: Container;
   readonly info: ObjectInfo;
   readonly isLatest: boolean;
@@ -237,8 +244,8 @@ export interface DeletionCandidate {
 
 export interface DeleteOptions extends VersionChoice {
   /**
-   * For lifecycle rules: fails `condition-failed` unless a version exists and satisfies this. It
-   * may be called more than once.
+   * For lifecycle rules: fails `condition-failed` unless a version exists and satisfies this
+   * predicate, which may be called more than once.
    */
   readonly onlyIf?: (facts: DeletionCandidate) => boolean;
   readonly newerCountedMax?: number;
@@ -258,7 +265,7 @@ export interface DeleteOptions extends VersionChoice {
   readonly replicaOf?: string;
   /**
    * Fails `condition-failed` unless the current version or delete marker has this position, and
-   * would be kept. Empty if there must be none.
+   * would be kept. Empty if there must be no current entry.
    */
   readonly ifCurrent?: string;
 }
@@ -275,9 +282,9 @@ export interface DeleteOutcome {
 export interface ObjectOperations {
   put(request: PutObject): Promise<PutOutcome>;
   /**
-   * Fails `version-missing`, `delete-marker` if that version is one, or `object-missing`, also
-   * after `deleteAtS`. Behind a delete marker, the failure has the facts `deleteMarker` and
-   * `versionId`.
+   * Fails `version-missing`, `delete-marker` if the version is a delete marker, or
+   * `object-missing`, also after `deleteAtS`. Behind a delete marker, the failure has the facts
+   * `deleteMarker` and `versionId`.
    */
   get(ref: ObjectRef, choice?: ReadChoice): Promise<StoredObject>;
   head(ref: ObjectRef, choice?: VersionChoice): Promise<ObjectInfo>;
@@ -301,7 +308,7 @@ export interface ObjectOperations {
   ): Promise<ObjectInfo>;
   /**
    * Without a version ID, creates a delete marker in a versioned container. Conditions are atomic:
-   * a missing object passes them all, and one behind a marker matches only `*`.
+   * a missing object passes them all, and an object behind a marker matches only `*`.
    */
   delete(ref: ObjectRef, options?: DeleteOptions): Promise<DeleteOutcome>;
   /** Makes a noncurrent version current under its own ID. Fails `version-missing`. */
@@ -317,9 +324,9 @@ export interface ObjectOperations {
    */
   lend(request: ShareBlobs): Promise<ObjectInfo | undefined>;
   /**
-   * Like `lend`, but the target is a pin, whose blobs are returned for direct reading. They stay
-   * until it is deleted. Also undefined for encrypted or erasure-coded sources. The target's
-   * container becomes internal.
+   * Like `lend`, but the target is a pin, whose blobs are returned for direct reading. The blobs
+   * stay until the pin is deleted. Also undefined for encrypted or erasure-coded sources. The
+   * target's container becomes internal.
    */
   hold(request: ShareBlobs): Promise<readonly BlobRef[] | undefined>;
 }

@@ -25,7 +25,7 @@ import type { UploadService } from './uploads/upload-service.ts';
 import type { WorkIndex } from './work-index.ts';
 
 export interface Destination {
-  /** The bucket's name there, which is the same at every address of a store. */
+  /** The bucket's name at the destination, which is the same at every address of a store. */
   readonly bucket: string;
   /** Undefined if the destination refuses to tell. */
   hasVersion(): Promise<boolean | undefined>;
@@ -33,8 +33,8 @@ export interface Destination {
 
 /**
  * - `present`: the destination has the version.
- * - `absent`: it is to be sent.
- * - `withdrawn`: the source no longer has it, and the destination may be the source.
+ * - `absent`: the version is to be sent.
+ * - `withdrawn`: the source no longer has the version, and the destination may be the source.
  * - `unknown`: the destination may be the source, and does not say what it has.
  */
 export type AtDestination = 'present' | 'absent' | 'withdrawn' | 'unknown';
@@ -54,7 +54,7 @@ export interface ObjectService {
   readonly containers: ContainerService;
   readonly objects: ObjectOperations;
   readonly uploads: UploadService;
-  /** The operations above check no quota. Those of `withQuotas` do. */
+  /** The operations above check no quota. The operations of `withQuotas` do. */
   readonly quotas: QuotaService;
   /** Provides the keys for encrypted writes. */
   readonly encryption: ObjectEncryption;
@@ -84,7 +84,7 @@ export interface ObjectService {
     version: { readonly container: Container; readonly info: ObjectInfo },
     destination: Destination,
   ): Promise<AtDestination>;
-  /** Of what is stored here, so the source of an import is not asked. */
+  /** Counts only what is stored here. The source of an import is not asked. */
   countSaving(container: Container): Promise<CompressionSaving>;
   createCensus(accountNames: () => Promise<readonly string[]>): Census;
   /** Only for `replicator/`, and the imports that it drives. */
@@ -92,7 +92,9 @@ export interface ObjectService {
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive' | 'follow' | 'announce'>;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
   endSoleCoordination(): Promise<void>;
-  /** For a worker without requests. True if closing it now would leave no work undone. */
+  /**
+   * Called in a worker without requests. True if closing the worker now would leave no work undone.
+   */
   prepareToEnd(): Promise<boolean>;
   /** Waits a limited time for background deletions. */
   close(): Promise<void>;

@@ -139,7 +139,8 @@ async function putObject(context: ObjectContext, request: PutObject): Promise<Pu
   const describe = (body: StoredBody) => describeBody(context, request, body, copy.encryption);
   const changed = isInPlace(request, copy) && (await copyInPlace(context, request, copy, describe));
   if (changed) return changed;
-  // The share rows have their space. Refusing the object's row would leave a holder too many.
+  // The share rows already occupy their space. Refusing the object's row would leave a holder too
+  // many.
   return await shareBlobs(
     context,
     { ...request, frees: true },
@@ -162,7 +163,8 @@ async function putBody(context: ObjectContext, request: PutObject): Promise<PutO
     throw error;
   }
   try {
-    // The blobs have their space. Refusing their row would leave them to garbage collection.
+    // The blobs already occupy their space. Refusing their row would leave them to garbage
+    // collection.
     const write = stored.blobs.length > 0 ? { ...request, frees: true } : request;
     return await writeRow(context, write, { info, blobs: stored.blobs }, stored.inline);
   } finally {

@@ -18,7 +18,7 @@ export interface StageBody
 }
 
 export interface StagedBody {
-  /** Hex. */
+  /** In hexadecimal. */
   readonly md5: string;
   /** Streams the whole body. It may be called more than once. */
   read(): AsyncIterable<Buffer>;

@@ -21,13 +21,13 @@ export interface FollowOptions {
   readonly service: ReadableObjects;
   /** Throws when the caller may not read objects of the container. */
   readonly mayRead: (container: Container, object: string) => void | Promise<void>;
-  /** The longest chain of links that is followed. By default that of Swift. */
+  /** The longest chain of links that is followed. By default Swift's limit. */
   readonly hopsMax?: number | undefined;
   /** The ETag that the final target must have. */
   readonly etag?: string;
   /** Called with each target before it is read. */
   readonly onHop?: (target: ObjectAddress) => void;
-  /** By default all links are followed. The target of a static one is fixed by its ETag. */
+  /** By default all links are followed. The target of a static link is fixed by its ETag. */
   readonly follows?: 'static' | 'none';
 }
 
@@ -37,7 +37,7 @@ export interface FollowedObject {
   readonly at: ObjectAddress | undefined;
 }
 
-/** A link's target. `account` is the link's own. */
+/** A link's target. `account` is the link's own account. */
 export function linkTarget(system: Fields, account: string): ObjectAddress | undefined {
   const target = system[linkTargetField];
   if (target === undefined) return undefined;

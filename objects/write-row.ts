@@ -106,8 +106,8 @@ async function writeOnly(
 ): Promise<PutOutcome> {
   const ref = objectRef(request.container, request.name);
   const value = objectValue(row, inline);
-  // A completion uses compare-and-set, so that another process can supersede a failed one whatever
-  // its clock shows.
+  // A completion uses compare-and-set, so that another process can supersede a failed completion
+  // whatever its clock shows.
   const isConditional =
     request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
   const write = isConditional ? { ...request, isConditional } : request;

@@ -46,13 +46,13 @@ export type ContainerListEntry =
 
 export interface AccountService {
   get(account: string): Promise<Account>;
-  /** Cached. Changes by other processes appear within `containerCacheMs`. */
+  /** The cached account. Changes by other processes appear within `containerCacheMs`. */
   peek(account: string): Account | Promise<Account>;
-  /** Exact. It counts every container, so requests use `recentUsage`. */
+  /** The exact usage. This counts every container, so requests use `recentUsage`. */
   usage(account: string): Promise<AccountUsage>;
   /**
-   * Exact for `container` and for this process's changes. In a large account, other API nodes'
-   * changes appear after the next background count.
+   * The usage is exact for `container` and for this process's changes. In a large account, other
+   * API nodes' changes appear after the next background count.
    */
   recentUsage(account: string, container?: Container): Promise<AccountUsage>;
   countContainers(account: string): Promise<number>;

@@ -18,7 +18,7 @@ export interface Consumer {
   readonly account: string;
   /** Empty for the whole account. */
   readonly container: string;
-  /** As quotas count them: with versions and unfinished uploads. */
+  /** The bytes as quotas count them, with versions and unfinished uploads. */
   readonly bytes: number;
   readonly objects: number;
   readonly quotaBytes: number | undefined;
@@ -26,19 +26,19 @@ export interface Consumer {
 
 export interface StoredBytes {
   objectBytes: number;
-  /** With the conflicts that this region keeps. */
+  /** Includes the conflicts that this region keeps. */
   versionBytes: number;
   uploadBytes: number;
-  /** The part of these that is in erasure-coded containers, and its parity. */
+  /** The bytes that are in erasure-coded containers, and their parity. */
   codedBytes: number;
   parityBytes: number;
 }
 
 export interface Count {
   readonly total: Readonly<StoredBytes>;
-  /** Those of the containers' storage policies. */
+  /** The erasure codes of the containers' storage policies. */
   readonly codes: readonly Code[];
-  /** Both with the largest first. */
+  /** Accounts and containers are both sorted with the largest first. */
   readonly accounts: readonly Consumer[];
   readonly containers: readonly Consumer[];
 }
@@ -46,7 +46,7 @@ export interface Count {
 const listedMax = 1_000;
 /** A count is reused for a multiple of its duration. */
 const usualReuse = { ratio: 100, msMin: 2_000 };
-/** A longer duration for each project and bucket was a wait, such as for the start or a quorum. */
+/** A count that takes longer per project or bucket has waited, such as for a quorum. */
 const itemMsMax = 50;
 const waitMsMax = 1_000;
 const listingMsMax = 10_000;
@@ -100,8 +100,8 @@ export class Census {
   }
 
   /**
-   * The present codes, at one listing for each project. If that fails, those of the last count are
-   * added, since the repair of an outage may be what needs them.
+   * The codes in use, at one listing for each project. If that fails, the codes of the last count
+   * are added, since the repair of an outage may be what needs them.
    */
   async listCodes(): Promise<Code[]> {
     const { context } = this;
@@ -168,7 +168,7 @@ export class Census {
   }
 }
 
-/** Also adds it to `total`. */
+/** Also adds the container's usage to `total`. */
 async function countContainer(
   context: ObjectContext,
   container: Container,

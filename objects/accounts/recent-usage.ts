@@ -22,7 +22,7 @@ const ledgersMax = 1_000;
 export class RecentUsage {
   private readonly context: ObjectContext;
   private readonly threads: ThreadCalls;
-  /** The least recently used comes first. */
+  /** The least recently used ledger comes first. */
   private readonly ledgers = new Map<string, UsageLedger>();
   private readonly collecting = new Set<Promise<void>>();
 
@@ -97,7 +97,7 @@ export class RecentUsage {
       .then((all) => this.apply(all))
       .finally(() => this.collecting.delete(collected));
     this.collecting.add(collected);
-    // A concurrent request may be collecting a change that this one must see.
+    // A concurrent request may be collecting a change that this request must see.
     await Promise.all(this.collecting);
   }
 

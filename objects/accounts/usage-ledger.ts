@@ -72,7 +72,7 @@ export class UsageLedger {
       })
       .finally(() => this.recounts.delete(recount));
     this.recounts.add(recount);
-    // A concurrent request may be recounting a change that this one must see.
+    // A concurrent request may be recounting a change that this request must see.
     await Promise.all(this.recounts);
     return this.sums.usage;
   }

@@ -19,7 +19,7 @@ import { containerTable, fenceTable } from '../rows/tables.ts';
 export type PartitionKey = Pick<RowRef, 'table' | 'partition'>;
 type Parts = Pick<ObjectContext, 'tables' | 'random'>;
 
-/** By table, the partition keys. */
+/** The pattern of the included partition keys, by table. */
 const included = new Map([
   ['account', /^/],
   [containerTable, /^/],
@@ -53,7 +53,7 @@ const Line = Type.Object({
 export const hasSettings = ({ table, partition }: PartitionKey): boolean =>
   included.get(table)?.test(partition) === true;
 
-/** Yields lines without their ends. */
+/** Yields lines without their line terminators. */
 export async function* exportSettings(
   { tables, random }: Parts,
   keys: AsyncIterable<PartitionKey>,
@@ -75,7 +75,7 @@ export async function* exportSettings(
 
 /**
  * Adds the rows that are missing, and returns their number. Devices that still have the backup's
- * token get none: what they lack was deleted on purpose. The token is written last, so an
+ * token get no rows: what they lack was deleted on purpose. The token is written last, so an
  * interrupted import is repeated.
  */
 export async function importSettings(

@@ -8,7 +8,7 @@ import { storageClassField } from '../rows/storage-class.ts';
 import { hasCode } from './coding-policies.ts';
 import { type BlobLayout, disksForLength } from './layout-disks.ts';
 
-/** Among a container's system fields. */
+/** The name of a container's system field. */
 export const disksField = 'disks';
 
 const disksOfStorageClass: ReadonlyMap<string, DiskClass> = new Map([
@@ -30,7 +30,7 @@ export function chosenDisks(
   return disksOfStorageClass.get(system?.[storageClassField] ?? '') ?? ofContainer;
 }
 
-/** For a new object. Fails if its storage class needs more devices than there are. */
+/** The layout of a new object. Fails if its storage class needs more devices than there are. */
 export const layoutFor = (
   { coding }: Pick<ObjectContext, 'coding'>,
   container: Container,
@@ -40,7 +40,7 @@ export const layoutFor = (
   disks: chosenDisks(container, system),
 });
 
-/** True of fragments, and while the cloud uses no classes. */
+/** Always true for fragments, and while the cloud uses no classes. */
 export function isOnDisks(
   { classes }: Pick<Blobs, 'classes'>,
   { id, length }: BlobRef,
@@ -50,7 +50,9 @@ export function isOnDisks(
   return present === undefined || present === disksForLength(disks, length);
 }
 
-/** Whether a copy or a transition may keep the blob. Only a chosen class is a reason not to. */
+/**
+ * Whether a copy or a transition may keep the blob. Only a chosen class is a reason to rewrite it.
+ */
 export const hasLayout = (blobs: Pick<Blobs, 'classes'>, blob: BlobRef, layout: BlobLayout) =>
   hasCode(blob, layout.code) &&
   (layout.disks === undefined || isOnDisks(blobs, blob, layout.disks));

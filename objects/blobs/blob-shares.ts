@@ -3,8 +3,9 @@
  * writes. A `blob-share` row lists the holders of a shared blob, as a set, so that every step can
  * be repeated.
  *
- * Invariant: the deletion queue deletes a blob only on a statement of the present loss epoch: that
- * of a reference, that its row is the sole holder, or that of a share row, that it lists them all.
+ * Invariant: the deletion queue deletes a blob only on a statement of the present loss epoch: a
+ * reference states that its row is the sole holder, or a share row states that it lists all
+ * holders.
  */
 import { Buffer } from 'node:buffer';
 import { assert, inParallel } from '#common';
@@ -24,7 +25,7 @@ export const oldLinkClaim = '1';
 export const claimOf = ({ info, uploadId }: ObjectRow): string =>
   info.system[borrowedField] ?? uploadId ?? '';
 
-/** The row's blobs. A borrower of an earlier release does not say that they are shared. */
+/** The row's blobs. A borrower of an earlier release does not say that its blobs are shared. */
 export const referencesOf = ({ info, blobs }: ObjectRow): readonly BodyBlob[] =>
   borrowedField in info.system ? asShared(blobs) : blobs;
 
@@ -43,7 +44,7 @@ export const sharesInFlightMax = 32;
 
 interface Share {
   readonly holders: ReadonlySet<string>;
-  /** The loss epoch in which they are known to be all, or `noEpoch`. */
+  /** The loss epoch in which `holders` is known to be complete, or `noEpoch`. */
   readonly completeIn: number;
 }
 
@@ -63,7 +64,7 @@ export class BlobShares {
     // Invariant: no claim is used twice, or the release of one holder would remove the other.
     assert(from !== to, 'a borrower is another holder than its lender');
     const add = (present: Share | undefined): Share => {
-      // A row that misses the lender may miss others.
+      // A row that lacks the lender may lack other holders.
       const known = present?.holders.has(from) === true ? present.completeIn : noEpoch;
       const holders = new Set([...(present?.holders ?? []), from, to]);
       const next = { holders, completeIn: present === undefined ? soleIn : known };
@@ -83,7 +84,7 @@ export class BlobShares {
     return unlisted;
   }
 
-  /** Whether the share rows list another holder of the blobs, or may lack one. */
+  /** Whether the share rows list another holder of the blobs, or may lack a holder. */
   async mayHaveOthers(blobs: readonly BodyBlob[], holder: Holder): Promise<boolean> {
     for (const id of idsOf(blobs)) {
       const row = await this.tables.get(refOf(id));
@@ -102,7 +103,7 @@ export class BlobShares {
     }));
   }
 
-  /** Removes a holder. Returns the loss epoch in which it was the only or the last one. */
+  /** Removes a holder. Returns the loss epoch in which it was the only or last holder. */
   async release(id: string, holder: Holder | undefined, soleIn: number): Promise<number> {
     // Nearly every blob is unshared.
     if ((await this.tables.get(refOf(id))) === undefined) return soleIn;
@@ -120,8 +121,8 @@ export class BlobShares {
   /**
    * The last check of garbage collection: is the blob shared? A borrower that registered since the
    * reference fence may have been missed by the pass, or may not have written its row yet. Earlier
-   * ones are looked up too, in case their clock was wrong. A concurrent change of the share row
-   * counts as yes, because a new borrower registers before the last one leaves.
+   * borrowers are looked up too, in case their clock was wrong. A concurrent change of the share
+   * row counts as yes, because a new borrower registers before the last holder leaves.
    */
   async isShared(id: string, fenceUs: number): Promise<boolean> {
     const note = await this.tables.get(refOf(id));
@@ -152,7 +153,7 @@ export class BlobShares {
   }
 }
 
-/** Invariant: a row that may lack a holder never says again that it lists them all. */
+/** Invariant: a row that may lack a holder never says again that it lists all holders. */
 function assertFollows({ holders, completeIn }: Share, before: Share): void {
   const isKept = completeIn === before.completeIn;
   assert(isKept || completeIn === noEpoch, 'a share row keeps or withdraws its statement');

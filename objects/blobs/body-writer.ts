@@ -45,7 +45,7 @@ import type { SpareBodyMemory } from './spare-body-memory.ts';
 
 export interface StoredBody {
   readonly size: number;
-  /** Hex. */
+  /** In hexadecimal. */
   readonly md5: string;
   /** Empty when the body is in `inline`. */
   readonly blobs: readonly BodyBlob[];
@@ -85,7 +85,7 @@ export interface BodyParts {
 export const noBody = Buffer.alloc(0);
 
 const wideFactor = 4;
-/** A whole segment of the code, and the one before it with its parity. */
+/** The memory for one segment of the code, and for the previous segment with its parity. */
 const codingBytes = 2.5 * 1024 * 1024;
 
 /** `discard` receives blobs that were stored but will never be referenced. */
@@ -120,7 +120,10 @@ export async function storeBody(
   }
 }
 
-/** Without spare memory: a batch each in the socket, being filled, being sent and being written. */
+/**
+ * An upload's memory without spare memory: one batch each in the socket, being filled, being sent
+ * and being written.
+ */
 function uploadBytes(
   { bodyBufferBytes }: BodySettings,
   { body, length, code }: BodyRequest,
@@ -186,13 +189,13 @@ class BodyWriter {
   private readonly account: string;
   /** Bytes reserved from `spareMemory`. */
   private spareBytes = 0;
-  /** Bytes reserved beyond those, for the current batch only. */
+  /** Bytes reserved beyond `spareBytes`, for the current batch only. */
   private extraBytes = 0;
   private batchBytes: number;
   private size = 0;
   private readonly encrypt: ((chunk: Buffer) => Buffer) | undefined;
   private readonly startMd5: () => RunningMd5;
-  /** Of a short body that arrives in one chunk, which takes a single call. */
+  /** The MD5 of a short body that arrives in one chunk, which takes a single call. */
   private shortMd5: string | undefined;
   private md5: RunningMd5 | undefined;
   private isSentOn = false;
@@ -201,7 +204,7 @@ class BodyWriter {
   private open: BodyBlobWriter | undefined;
   private openBytes = 0;
   private committing: Promise<BodyBlob> | undefined;
-  /** Of the blobs before the open one. */
+  /** The total length of the blobs before the open blob. */
   private closedBytes = 0;
   private readonly done: BodyBlob[] = [];
 
@@ -277,7 +280,7 @@ class BodyWriter {
     if (bytes > 0) this.spareMemory.release(this.account, bytes);
   }
 
-  /** Decided for each batch, so that it always leaves room for another body to widen. */
+  /** Reserves anew for each batch, and always leaves room for another body to widen. */
   private reserveExtra(): void {
     const { spareMemory, account, spareBytes } = this;
     if (this.extraBytes > 0) spareMemory.release(account, this.extraBytes);
@@ -307,13 +310,13 @@ class BodyWriter {
     return { size: this.size, md5, blobs: this.done, inline };
   }
 
-  /** Aborts the open blob, and returns those that are already stored. */
+  /** Aborts the open blob, and returns the blobs that are already stored. */
   async abandon(): Promise<readonly BodyBlob[]> {
     release(this.pending);
     await this.open?.abort();
     this.open = undefined;
     if (this.committing !== undefined) {
-      // A failed commit leaves no blob ID. A successful one is discarded with the others.
+      // A failed commit leaves no blob ID. A committed blob is discarded with the others.
       const [outcome] = await Promise.allSettled([this.committing]);
       if (outcome.status === 'fulfilled') this.done.push(outcome.value);
     }
@@ -327,7 +330,7 @@ class BodyWriter {
     return noBody;
   }
 
-  /** For a body that fits into one message. Returns the bytes that belong into the row. */
+  /** Finishes a body that fits into one message. Returns the bytes that belong in the row. */
   private async finishWhole(): Promise<Buffer> {
     const { pending, size } = this;
     const code = codeForLength(this.code, size);
@@ -397,7 +400,7 @@ class BodyWriter {
     // Invariant: one blob commits at a time, so `done` lists the blobs in the body's order.
     assert(this.committing === undefined, 'one blob of a body commits at a time');
     const commit = this.open.commit();
-    // `settleCommit` or `abandon` handles its failure later.
+    // `settleCommit` or `abandon` handles the commit's failure later.
     commit.catch(() => undefined);
     this.committing = commit;
     this.open = undefined;

@@ -1,4 +1,4 @@
-/** Erasure-coded storage policies: those of the settings, and `ec-K-M` for every code. */
+/** Erasure-coded storage policies: the policies in the settings, and `ec-K-M` for every code. */
 
 import { type BlobRef, type Code, codeOfId } from '#quorum';
 import { objectFailure } from '../failures.ts';
@@ -82,7 +82,7 @@ export function codeForLength(code: Code | undefined, length: number): Code | un
   return code !== undefined && length >= code.k * fragmentBytesMin ? code : undefined;
 }
 
-/** The last blob of a coded body may be small enough for replicas, and coded all the same. */
+/** The last blob of a coded body may be small enough for replicas, and still be erasure-coded. */
 export function hasCode({ id, length }: BlobRef, code: Code | undefined): boolean {
   const present = codeOfId(id);
   const wanted = present === undefined ? codeForLength(code, length) : code;

@@ -53,9 +53,9 @@ export class ContainerRows implements MovingRows {
   }
 
   /**
-   * The map names a generation before any row is written to it. So if there is none after those
-   * that were read, no row of the range has left them. The caller does not pause within a range,
-   * which therefore takes far less time than a resharding.
+   * The map names a generation before any row is written to it. So if there is no generation after
+   * those that were read, no row of the range has moved on. The caller does not pause within a
+   * range, which therefore takes far less time than a resharding.
    */
   private async readRange(id: string, table: string, after: string | undefined): Promise<Range> {
     const pages: (readonly ReferringRow[])[] = [];
@@ -81,7 +81,10 @@ export class ContainerRows implements MovingRows {
     }
   }
 
-  /** Oldest first. Rows of a generation that the map no longer names are never moved or read. */
+  /**
+   * The shard sets, oldest first. Rows of a generation that the map no longer names are never moved
+   * or read.
+   */
   private async setsOf(id: string): Promise<readonly ShardSet[]> {
     const row = await this.tables.get(shardMapRef(id));
     const { left, now, move } = row === undefined ? unshardedMap : decodeShardRow(row).map;

@@ -17,7 +17,7 @@ export interface SharedCopy {
   readonly encryption: WriteKey | undefined;
   /** `check` consumes the request's body. */
   readonly readsBody: boolean;
-  /** Verifies the body as that of an upload is verified. */
+  /** Verifies the body as an upload's body is verified. */
   check(): Promise<StoredBody>;
 }
 
@@ -30,7 +30,7 @@ export async function planSharedCopy(
   if (copyOf?.object.origin === undefined || kind !== 'plain') return undefined;
   const { origin, info } = copyOf.object;
   if (info.kind !== 'plain' && info.kind !== 'multipart') return undefined;
-  // The bucket's home decides such a write, and its row comes back without the claim.
+  // The bucket's home region decides such a write, and the row comes back without the claim.
   if (request.conditions !== undefined && regionsOf(container) !== undefined) return undefined;
   if (isRawDiskName(request.name) && origin.blobs.some(isCompressed)) return undefined;
   const layout = layoutFor(context, container, request.system);

@@ -1,6 +1,6 @@
 /**
  * A copy of an unversioned object onto itself, by which S3 clients change its metadata. The row
- * keeps its blobs and its claim, so one compare-and-set does it and no share row changes.
+ * keeps its blobs and its claim, so one compare-and-set makes the copy and no share row changes.
  */
 import { isFailure } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -18,7 +18,7 @@ import { probeBlobs } from './probe-blobs.ts';
 /** Ends the update without a change. */
 class SourceChanged extends Error {}
 
-/** Without `strictOnly`, a handoff may have a newer row, against which this one would win. */
+/** Without `strictOnly`, a handoff may have a newer row, against which the copy would win. */
 const hasPlainRows = (container: Container): boolean =>
   versioningOf(container) === 'off' &&
   regionsOf(container) === undefined &&

@@ -16,30 +16,33 @@ const Entry = Type.Object({
   blobs: Type.Array(Type.String()),
   /** The rows that may refer to the blobs. */
   refs: Type.Array(Ref),
-  /** Any version of the same objects may refer to them too. */
+  /** Any version of the same objects may refer to the blobs too. */
   isShared: Type.Boolean(),
   /** Before release 0.6.0: the row that had borrowed the blobs. */
   borrower: Type.Optional(Ref),
-  /** The claim under which the first of `refs` held them. */
+  /** The claim under which the first of `refs` held the blobs. */
   claim: Type.Optional(Type.String()),
   /** As in `BodyBlob`. */
   soleIn: Type.Optional(Type.Number()),
-  /** The multipart upload whose parts they were. */
+  /** The multipart upload whose parts the blobs were. */
   upload: Type.Optional(
     Type.Object({
       row: Ref,
-      /** The row that its completions write. */
+      /** The row that the upload's completions write. */
       object: Ref,
-      /** Tells whether handoff devices may have a newer write of that row. */
+      /** Tells whether handoff devices may have a newer write of the `object` row. */
       container: Type.Optional(Type.Object({ account: Type.String(), name: Type.String() })),
-      /** Its row was deleted so long ago that no completion is still in progress. */
+      /** The upload's row was deleted so long ago that no completion is still in progress. */
       hasEnded: Type.Boolean(),
-      /** Makes the entry invalid: release 0.5.0 set it when it queued the source of a part copy. */
+      /**
+       * Makes the entry invalid: release 0.5.0 set this field when it queued the source of a part
+       * copy.
+       */
       waits: Type.Optional(Type.Never()),
     }),
   ),
   failures: Type.Optional(Type.Number()),
-  /** It comes from an earlier process, or from a restored folder. */
+  /** The entry comes from an earlier process, or from a restored folder. */
   isRecovered: Type.Optional(Type.Boolean()),
 });
 

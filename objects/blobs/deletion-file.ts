@@ -55,7 +55,7 @@ export class DeletionFile {
     this.flush();
   }
 
-  /** Lines that arrive during a write share the next one. */
+  /** Lines that arrive during a write share the next write. */
   append(line: string): void {
     this.lines += 1;
     this.pending += 1;

@@ -29,9 +29,9 @@ export interface JournalParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly worker: number;
-  /** Hex digits that differ with every start of a worker. The first identify the process. */
+  /** Hex digits that differ with every start of a worker. The first digits identify the process. */
   readonly startId: string;
-  /** The delay for entries of earlier processes, from the start. It may grow. */
+  /** The delay for entries of earlier processes, counted from this worker's start. It may grow. */
   readonly recoveryDelayMs: () => number;
   /** Never rejects. */
   readonly handle: (line: string, isRecovered: boolean) => Promise<void>;
@@ -62,7 +62,7 @@ const sizeMax = 1024 ** 3;
 const filesMax = 50_000;
 /** Reached only if the disk hangs, fails or stays full. */
 const unwrittenSizeMax = 64 * 1024 ** 2;
-/** Higher than for entries in memory, because a backlog means that those fall behind. */
+/** Higher than for entries in memory, because a backlog means that their handling falls behind. */
 const atOnceMax = 64;
 const work = { name: 'deletion queue' };
 
@@ -92,7 +92,7 @@ export class DeletionJournal {
     this.draining = this.recover().then(() => this.drain());
   }
 
-  /** Journals an entry that is also in memory. The result marks it as done. */
+  /** Journals an entry that is also in memory. The returned function marks the entry as done. */
   record(line: string): () => void {
     const file = this.append('memory', line, 0);
     return () => {
@@ -204,7 +204,7 @@ export class DeletionJournal {
     });
   }
 
-  /** The main thread takes over the files of all workers, since no other may ever start. */
+  /** The main thread takes over the files of all workers, since another worker may never start. */
   private async recover(): Promise<void> {
     const { folder, worker, startId } = this.parts;
     if (worker !== 0) return;

@@ -1,7 +1,7 @@
 /**
  * The deletion queue. It deletes the blobs of replaced and deleted objects, after a delay for
  * running reads and a quorum check that no row refers to them. A journal stores the entries across
- * restarts, and takes those that overflow memory or fail.
+ * restarts, and takes the entries that overflow memory or fail.
  */
 
 import {
@@ -121,10 +121,11 @@ export class DeletionQueue {
 
   /**
    * - `refs`: the rows that may refer to the blobs; empty if none ever did.
-   * - `own`: only one row and its put used them, so a sole coordinator needs only a short delay.
-   * - `claim`: that of the first of `refs`. Without it, shared blobs are left alone.
-   * - `uploadId`: they were parts, and stay while that upload can be completed.
-   * - `container`: that of the upload.
+   * - `own`: only one row and its put used the blobs, so a sole coordinator needs only a short
+   *   delay.
+   * - `claim`: the claim of the first of `refs`. Without a claim, shared blobs are left alone.
+   * - `uploadId`: the blobs were parts, and stay while that upload can be completed.
+   * - `container`: the upload's container.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,
@@ -153,7 +154,7 @@ export class DeletionQueue {
     this.reportProgress();
   }
 
-  /** Devices do not know of queued blobs, so they may call a shortage final that will soon pass. */
+  /** Devices do not know of queued blobs, so they may report a passing shortage as permanent. */
   explainFull(error: unknown, wantedBytes = 0): unknown {
     if (!isFailure(error) || error.code !== 'device-full' || this.freeingBytes <= wantedBytes)
       return error;

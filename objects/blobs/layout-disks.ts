@@ -5,7 +5,7 @@ import type { DiskClass } from '#ring';
 export interface BlobLayout {
   /** Small bodies are replicated instead. */
   readonly code?: Code | undefined;
-  /** Without it, the size decides. */
+  /** If absent, the blob's size selects the class. */
   readonly disks?: DiskClass | undefined;
 }
 

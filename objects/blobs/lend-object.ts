@@ -1,4 +1,4 @@
-/** Creates an object from the blobs of others: the data of an image, or a pin. */
+/** Creates an object from the blobs of other objects: the data of an image, or a pin. */
 import { isFailure } from '#common';
 import { type BlobRef, codeOfId } from '#quorum';
 import { makeInternal } from '../containers/change-container.ts';
@@ -58,7 +58,7 @@ function isLendable({ info, blobs }: ObjectRow): boolean {
   return isPlain && blobs.length > 0 && info.system[encryptionField] !== 'SSE-C';
 }
 
-/** Undefined for several sources of which one is encrypted, since each has its own key. */
+/** Undefined for several sources of which any is encrypted, since each has its own key. */
 function joinedInfo(name: string, rows: ObjectRow[], nowUs: number): ObjectInfo | undefined {
   const [first] = rows;
   if (first === undefined) return undefined;

@@ -4,7 +4,7 @@ import { giveBack, inParallel } from '#common';
 import { type Blobs, codeOfId } from '#quorum';
 import { type BodyBlob, storedLengthOf } from '../rows/blob-entries.ts';
 
-/** A client may read only the start of a long range, so the rest of it is not probed. */
+/** A client may read only the start of a long range, so its rest is not probed. */
 const probedMax = 256;
 const probesAtOnce = 16;
 const stripeBytes = 1024 * 1024;
@@ -40,7 +40,7 @@ export async function probeBlobs(
   });
 }
 
-/** One in each data fragment, or the last byte, which a corrupt replica always refuses. */
+/** One offset in each data fragment, or the last byte, which a corrupt replica always refuses. */
 function probedOffsets(id: string, length: number): number[] {
   const k = codeOfId(id)?.k;
   if (k === undefined) return [Math.max(0, length - 1)];

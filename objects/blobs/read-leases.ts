@@ -2,11 +2,11 @@
  * Keeps the blobs of a running read, whichever process deletes or replaces its object.
  *
  * 1. Every read holds its blobs against the deletion queues of its own process.
- * 2. Other processes wait `blobDeleteDelayMs`. A read that has lasted a quarter of that takes a
- *    lease: an entry in the row of the object's first blob. Short reads therefore write nothing.
- * 3. A deletion queue reads that row, and waits while it has an unexpired lease.
+ * 2. Other processes wait `blobDeleteDelayMs`. A read that has lasted a quarter of that delay takes
+ *    a lease: an entry in the row of the object's first blob. Short reads therefore write nothing.
+ * 3. A deletion queue reads that row, and waits while the row has an unexpired lease.
  *
- * The reader renews its lease, and removes it at the end. That of a crashed reader expires.
+ * The reader renews its lease, and removes it at the end. A crashed reader's lease expires.
  */
 
 import { type Clock, isFailure, type Logger, messageOf, type Timer } from '#common';
@@ -31,7 +31,7 @@ export interface ReadLeasesOptions {
 /** All reads of one object in this worker. */
 interface Reads {
   count: number;
-  /** When the oldest of them read the object's row. */
+  /** When the oldest of these reads read the object's row. */
   sinceMs: number;
   /** No read has run since the last check. One check may fall between two ranges of a response. */
   wasIdle: boolean;
@@ -175,7 +175,7 @@ export async function isLeased(
   return isHeld;
 }
 
-/** In the table of shared blobs, which garbage collection of release 0.4 accepts. */
+/** A lease row is in the table of shared blobs, which garbage collection of release 0.4 accepts. */
 const leaseRef = (id: string): RowRef => ({ table: 'blob-share', partition: id, sort: 'readers' });
 
 function leasesOf(row: StoredRow | undefined, clock: Clock): (readonly [string, number])[] {

@@ -26,13 +26,13 @@ import { noBody } from './body-writer.ts';
 import { probeBlobs } from './probe-blobs.ts';
 
 export interface Sharing<T> {
-  /** The new row has all their blobs, in this order. */
+  /** The new row has all these sources' blobs, in this order. */
   readonly sources: readonly BlobOrigin[];
   /** Lets full devices accept steps 1 and 2. */
   readonly frees?: boolean;
   /** The fields of the new row. Called before step 3, and throws to refuse. */
   describe(): ObjectInfo | Promise<ObjectInfo>;
-  /** Called instead if a source is gone or lost, or if step 1 or 2 fails. */
+  /** Called in place of step 3 if a source is gone or lost, or if step 1 or 2 fails. */
   otherwise(cause: Failure): Promise<T>;
 }
 
@@ -87,7 +87,7 @@ export function whileCopying<T>(
   });
 }
 
-/** For a row that has just been read, and has blobs. */
+/** The origin of a row that has just been read, and has blobs. */
 export function originOf(context: ObjectContext, ref: ObjectRef, row: ObjectRow): BlobOrigin {
   const [claim, blobs, { versionId }] = [claimOf(row), referencesOf(row), row.info];
   const lent = (now: ObjectRow): ObjectRow => {

@@ -2,12 +2,12 @@
 import type { Container, ContainerService } from '../containers/container-service.ts';
 
 export interface CompressionSaving {
-  /** The objects and versions that were counted, and their size. */
+  /** The number of the objects and versions that were counted, and their size. */
   readonly objects: number;
   readonly bytes: number;
-  /** In one copy of them. */
+  /** The bytes that compression saves in one copy of the counted objects. */
   readonly saved_bytes: number;
-  /** False if the container has more than those. */
+  /** False if the container has more objects than were counted. */
   readonly is_complete: boolean;
 }
 

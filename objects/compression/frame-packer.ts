@@ -1,11 +1,11 @@
-/** Turns the chunks of one blob into its compressed form. It keeps no chunk beyond a call. */
+/** Converts the chunks of one blob into its compressed form. It keeps no chunk beyond a call. */
 import { Buffer } from 'node:buffer';
 import { blobMagic, frameBytes, frameHeaderBytes, indexEntryBytes, packFrame } from './frames.ts';
 
 export class FramePacker {
-  /** Of the original bytes so far. */
+  /** The number of original bytes so far. */
   length = 0;
-  /** The payloads so far, and the bytes that wait for their frame to fill. */
+  /** The length of the payloads so far, plus the bytes that wait for their frame to fill. */
   payloadBytes = 0;
   private readonly starts: number[] = [];
   private packedBytes = blobMagic.length;
@@ -37,7 +37,7 @@ export class FramePacker {
     return bytes;
   }
 
-  /** Returns how many bytes it has used. */
+  /** Returns how many bytes of the chunk were used. */
   private addFrom(chunk: Buffer, at: number): number {
     if (this.partialBytes === 0 && chunk.length - at >= frameBytes) {
       this.pack(chunk.subarray(at, at + frameBytes));

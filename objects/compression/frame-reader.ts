@@ -63,7 +63,7 @@ export class FrameReader {
     return new PieceReader(this.blobs.stream(blob.id, from, to - from, storedLengthOf(blob)));
   }
 
-  /** Where these frames are stored, with the magic before the first. All of them need no index. */
+  /** The stored range of these frames. Frame 0 includes the magic. A whole blob needs no index. */
   private async locate(blob: BodyBlob, first: number, until: number): Promise<[number, number]> {
     const count = frameCountOf(blob.length);
     const indexAt = storedLengthOf(blob) - count * indexEntryBytes;

@@ -4,7 +4,7 @@ import { constants, zstdDecompressSync } from 'node:zlib';
 import { crc32c, Failure, messageOf } from '#common';
 import { compress, looksRandom } from './shrink.ts';
 
-/** Of original bytes. The last frame of a blob may have fewer. */
+/** The original bytes in a frame. The last frame of a blob may have fewer. */
 export const frameBytes = 65_536;
 export const frameHeaderBytes = 8;
 export const indexEntryBytes = 4;
@@ -14,7 +14,7 @@ export const blobMagic = Buffer.from('PILEUSZ\x01', 'latin1');
 export interface FramePlace {
   readonly blobId: string;
   readonly number: number;
-  /** Of its original bytes. */
+  /** The length of the frame's original bytes. */
   readonly length: number;
 }
 
@@ -25,7 +25,7 @@ const frameShareMax = 15 / 16;
 
 export const frameCountOf = (length: number): number => Math.ceil(length / frameBytes);
 
-/** What a compressed blob of this original length has besides the payloads of its frames. */
+/** The bytes besides the frames' payloads in a compressed blob of this original length. */
 export const overheadOf = (length: number): number =>
   blobMagic.length + frameCountOf(length) * (frameHeaderBytes + indexEntryBytes);
 

@@ -4,8 +4,8 @@ import { isInternal } from '../containers/internal-container.ts';
 import type { ObjectContext } from '../context.ts';
 
 /**
- * A volume shares the blobs of such a source only if it can read them directly. Swift's clients
- * store the segments of a large object below its name.
+ * A volume shares the blobs of a raw disk image only if it can read them directly. Swift's clients
+ * store the segments of a large object below the object's name.
  */
 export const isRawDiskName = (name: string): boolean => /\.(raw|img|iso)(\/|$)/i.test(name);
 

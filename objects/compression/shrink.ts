@@ -17,7 +17,7 @@ const triedRunBytes = { min: 1024, max: 4096 };
 export const compress = (bytes: Buffer): Buffer =>
   zstdCompressSync(bytes, { params, pledgedSrcSize: bytes.length });
 
-/** Counting bytes is far cheaper than the trial, and rejects most of what would fail it. */
+/** Counting bytes is far cheaper than the trial, and rejects most of what would fail the trial. */
 export function shrinks(chunks: readonly Buffer[]): boolean {
   if (looksRandom(chunks)) return false;
   const share = Math.floor(lengthOf(chunks) / (64 * triedRuns));

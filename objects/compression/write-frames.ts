@@ -43,7 +43,7 @@ export function packFrames(chunks: readonly Buffer[]): Buffer {
   return packer.drain();
 }
 
-/** `options.lengthHint` is that of the original bytes. */
+/** `options.lengthHint` is the length of the original bytes. */
 export class FrameWriter implements BodyBlobWriter {
   private readonly blobs: Pick<Blobs, 'open'>;
   private readonly options: BlobOptions;
@@ -66,7 +66,7 @@ export class FrameWriter implements BodyBlobWriter {
     await this.send();
   }
 
-  /** Nobody aborts a writer that is committing, so it does that itself. */
+  /** Nobody aborts a writer that is committing, so a failed commit aborts the blob itself. */
   async commit(): Promise<BodyBlob> {
     this.packer.end();
     const writer = await this.send().catch(async (error: unknown) => {
@@ -88,7 +88,9 @@ export class FrameWriter implements BodyBlobWriter {
     return this.writer;
   }
 
-  /** A device picks a used file by the hint, and one for the original length would save nothing. */
+  /**
+   * A device picks a used file by the hint, and a file for the original length would save nothing.
+   */
   private expected(): BlobOptions {
     const { options, packer } = this;
     if (options.lengthHint === undefined) return options;

@@ -2,10 +2,11 @@
  * The global registry of bucket names, by which S3 finds a bucket without its account. The first
  * container to register a name owns it. Names that are invalid in S3 are not registered.
  *
- * A name is registered before its container exists, and released after that is deleted.
+ * A name is registered before its container exists, and released after the container is deleted.
  *
- * Invariant: a registration stays while a creation may rely on it. A recent one is released only
- * with the container that it names, and it names none if several creations may be in progress.
+ * Invariant: a registration stays while a creation may rely on it. A recent registration is
+ * released only with the container that it names, and it names no container if several creations
+ * may be in progress.
  */
 
 import { isRecent } from '#common';
@@ -23,13 +24,15 @@ export interface NameRegistry {
   find(name: string): Promise<string | undefined>;
   /** Registers the name if it is free, for a container that is about to be created. */
   claim(container: Named): Promise<Claim>;
-  /** Follows the container's deletion, which began at `sinceUs`, by `earliestUs`. */
+  /**
+   * Releases the name after the container's deletion, which began at `sinceUs`, by `earliestUs`.
+   */
   release(container: Named, sinceUs: number): Promise<void>;
 }
 
 export interface Claim {
   readonly owner: string;
-  /** The owner's container, if it had the name already. */
+  /** The owner's container, if the owner had the name already. */
   readonly container?: Container;
   /** The registration was written, so a container of this name is unlikely to exist. */
   readonly isNew?: true;
@@ -76,7 +79,7 @@ export function createNames(context: ObjectContext, findContainer: FindContainer
       if (first.isNew) return first;
       const container = await findContainer(first.owner, wanted.name);
       if (container !== undefined) return { ...first, container };
-      // The registration is that of a creation or deletion that is in progress, or crashed halfway.
+      // The registration belongs to a creation or deletion that is in progress, or crashed halfway.
       return await take(wanted, first.owner);
     },
     release: async ({ account, name, id }, sinceUs) => {

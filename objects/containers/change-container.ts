@@ -6,8 +6,8 @@
  *    sends.
  * 2. Raise the container's fence, so that stale writers are refused and read the row again.
  *
- * After a crash in between, the change is not acknowledged and reaches the others when their leases
- * expire.
+ * After a crash in between, the change is not acknowledged and reaches the other processes when
+ * their leases expire.
  */
 
 import { isFailure } from '#common';
@@ -64,7 +64,7 @@ export async function makeInternal(context: ObjectContext, container: Container)
   try {
     await context.sole.within(() => changeContainer(context, container, mark, { frees: true }));
   } catch (error) {
-    // Another process has just done it.
+    // Another process has just made the same change.
     if (!isFailure(error) || error.code !== 'container-internal') throw error;
   }
 }
@@ -95,7 +95,7 @@ async function writeRow(
       const isRepeat = before === after && container.epoch !== undefined;
       step = {
         next: mustSettle && !isRepeat ? inNextState(changed, isSole) : changed,
-        // A request may repeat one that failed after it had written the row.
+        // A request may repeat an earlier request that failed after it had written the row.
         indexed: isBinding ? noFields : container.system,
         mustSettle,
         wasVersioned: before !== 'off' && before !== after,
@@ -117,7 +117,7 @@ function inNextState(changed: Container, isSole: boolean): Container {
 }
 
 /**
- * Step 2. A primary without the fence would accept a stale unversioned put, which looks like one
+ * Step 2. A primary without the fence would accept a stale unversioned put, which looks like a put
  * that was acknowledged earlier. So this waits until all API nodes are notified, all primaries have
  * the fence, or the leases expire.
  */

@@ -1,6 +1,6 @@
 /**
- * What the settings of a bucket may be. It is checked where the row is written, so that two
- * changes which are each valid cannot combine into settings that are not.
+ * The valid combinations of a bucket's settings. They are checked where the row is written, so that
+ * two changes which are each valid cannot combine into settings that are not.
  */
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
@@ -16,7 +16,7 @@ const isEnabled = (system: Fields) => versioningOf({ system }) === 'enabled';
 const excludes = (system: Fields) => isEnabled(system) && exclusionsField in system;
 const hasVersions = (system: Fields) => versioningOf({ system }) !== 'off';
 
-/** Clients match on the first words of the second, and of the last two. */
+/** Clients match on the first words of the second message, and of the last two messages. */
 const rules = [
   {
     isBroken: (system: Fields) => keepsLocks(system) && !isEnabled(system),

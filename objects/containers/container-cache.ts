@@ -53,7 +53,10 @@ export class ContainerCache {
   private readonly writers = new Map<string, Writers>();
   /** Recently deleted containers, for uploads that began before the deletion. */
   private readonly deletedIds = new Set<string>();
-  /** The number of each container's last local change. For others it is at most `changedBefore`. */
+  /**
+   * The number of each container's last local change. For an unlisted container the number is at
+   * most `changedBefore`.
+   */
   private readonly changes = new Map<string, number>();
   private changedBefore = 0;
   private change = 0;
@@ -174,7 +177,7 @@ export class ContainerCache {
     }
   }
 
-  /** Runs a container's deletion after the writes in flight, and blocks new ones. */
+  /** Runs a container's deletion after the writes in flight, and blocks new writes. */
   async deleting<T>(container: Container, work: () => Promise<T>): Promise<T> {
     const writers = this.writersOf(container.id);
     if (writers.deleting) {

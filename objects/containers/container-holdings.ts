@@ -98,7 +98,7 @@ const cheapMsMax = 500;
 /** A costly count is reused for this multiple of its duration. */
 const reuseRatio = 20;
 
-/** Spares listings a costly count of unfinished uploads. Quotas have `KeptParts`. */
+/** Spares listings a costly count of unfinished uploads. Quotas use `KeptParts`. */
 export class RecentHoldings {
   private readonly costly = new LRUCache<string, { holdings: Holdings; untilMs: number }>({
     max: 1_000,

@@ -43,7 +43,7 @@ export interface Holdings {
   /** Unfinished multipart uploads, and their parts. */
   readonly uploads: number;
   readonly parts: number;
-  /** Of all these, and of the conflicts that this region keeps. */
+  /** The bytes of all the above, and of the conflicts that this region keeps. */
   readonly bytes: number;
 }
 
@@ -62,7 +62,10 @@ export interface CreateContainer {
   readonly skipsRegistry?: boolean;
   /** Fails `container-exists` instead of returning an existing container. */
   readonly exclusive?: boolean;
-  /** The creation time of a bucket from a backup. It keeps its policy on too few devices. */
+  /**
+   * The creation time of a bucket from a backup. Such a bucket keeps its policy even on too few
+   * devices.
+   */
   readonly restoredFromUs?: number;
   /** As in `ContainerChange`. */
   readonly isAdopted?: boolean;
@@ -74,16 +77,17 @@ export interface ContainerChange {
   readonly metadata?: Fields;
   readonly system?: Fields;
   /**
-   * The request sets the versioning state. It raises the fence even if the state is unchanged,
-   * because an earlier attempt may have failed before the fence.
+   * The request sets the versioning state. Such a request raises the fence even if the state is
+   * unchanged, because an earlier attempt may have failed before the fence.
    */
   readonly setsVersioning?: boolean;
   /**
-   * The request sets who has access, or a rule. An asynchronous bucket's home takes it even if this
-   * region has these settings already, because they may be stale.
+   * The request sets who has access, or a rule. An asynchronous bucket's home region gets the
+   * request even if this region has these settings already, because this region's settings may be
+   * stale.
    */
   readonly isBinding?: boolean;
-  /** Another region has accepted these settings, so this one must not refuse them. */
+  /** Another region has accepted these settings, so this region must not refuse them. */
   readonly isAdopted?: boolean;
 }
 
@@ -160,8 +164,8 @@ export type Versioning = 'off' | 'enabled' | 'suspended';
 
 export interface ContainerService {
   /**
-   * Cached; fails `container-missing`. Changes by this process or another member appear at once,
-   * and others within `containerCacheMs`.
+   * Uses the cache, and fails `container-missing`. Changes by this process or another member appear
+   * at once, and others within `containerCacheMs`.
    */
   open(account: string, name: string): Promise<Container>;
   /** Like `open`, but synchronous. Undefined on a cache miss. */

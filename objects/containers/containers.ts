@@ -108,7 +108,7 @@ async function createContainer(
   if (request.restoredFromUs === undefined) context.coding.check(request.policy ?? defaultPolicy);
   const ours = new Set<string>();
   const container = await retryUnknownOutcome(async () => {
-    // Each attempt has its own ID and claim, since an earlier one's container may be deleted.
+    // Each attempt has its own ID and claim, since an earlier attempt's container may be deleted.
     const { account, name } = request;
     const id = randomUuid(context.random);
     ours.add(id);

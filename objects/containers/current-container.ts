@@ -7,7 +7,7 @@
  * then decided again or, if it has finished, rereads the container before it is acknowledged.
  *
  * A write that is slower than the lease, as during a resharding under load, would start again for
- * ever. If its container turns out unchanged, its lease is therefore renewed while it is repeated.
+ * ever. If its container proves unchanged, its lease is therefore renewed while it is repeated.
  */
 import { Failure, messageOf } from '#common';
 import type { Version } from '#wire';
@@ -33,7 +33,7 @@ import {
 
 interface Target {
   readonly container: Container;
-  /** The write may go to a container that has replaced the opened one under its name. */
+  /** The write may go to a container that has replaced the opened container under its name. */
   readonly followsName?: boolean;
   /** As in `readInContainer`. */
   readonly needsVersions?: boolean;
@@ -50,7 +50,7 @@ export interface CurrentContainer {
 }
 
 interface Leased extends CurrentContainer {
-  /** Takes over the lease of a later read, if that found the container unchanged. */
+  /** Takes over the lease of a later read, if that read found the container unchanged. */
   readonly extend: (read: CachedContainer) => void;
 }
 
@@ -116,7 +116,7 @@ async function renewing<T>(
       const read = cached ?? (await fetchContainer(context, leased.container));
       if (read !== undefined && !('deleting' in read && read.deleting)) leased.extend(read);
     } catch (error) {
-      // The lease then expires, and the write gets the failure itself.
+      // The lease then expires, and the write gets the failure from its own read.
       log.info({ container: name, reason: messageOf(error) }, "cannot renew a container's lease");
     }
     if (!isOver) timer = clock.after(renewalMs, renew);

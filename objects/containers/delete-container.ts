@@ -1,11 +1,11 @@
 /**
  * Deletes an empty container despite concurrent writers:
  *
- * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it
- *    (`current-container.ts`).
+ * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears the
+ *    mark (`current-container.ts`).
  * 2. Raise the fence. Then count the rows, which include every acknowledged write.
- * 3. Delete the row if it is unchanged; otherwise start again.
- * 4. Only now abort its multipart uploads, which a failed deletion must leave intact.
+ * 3. Delete the container's row if it is unchanged; otherwise start again.
+ * 4. Only now abort the container's multipart uploads, which a failed deletion must leave intact.
  *
  * A sole coordinator blocks its own writers instead.
  */

@@ -1,6 +1,7 @@
 /**
  * Ends the links to a bucket: temporary URLs, presigned URLs and signed forms. Most are not stored,
- * so the bucket records what they were signed with, and when (docs/formats/object-row.md).
+ * so the bucket records the keys and the signing times of the ended links
+ * (docs/formats/object-row.md).
  */
 import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
@@ -56,25 +57,27 @@ export function withLinksEnded(
   };
 }
 
-/** The share links since the last ending. A link works only while it names this `id`. */
+/** The share links since the links were last ended. A link works only while it names this `id`. */
 export function shareLinksOf(bucket: BucketFields): Static<typeof Shared> | undefined {
   const text = bucket.system[sharedField];
   const shared = text === undefined ? undefined : Value.Parse(Shared, JSON.parse(text));
-  // Release 0.7 leaves the field when it ends the links.
+  // Release 0.7 does not remove the field when it ends the links.
   return shared?.endedMs === (linksEndedMs(bucket) ?? 0) ? shared : undefined;
 }
 
-/** `newId` is used if the bucket has had no share link since the last ending. */
+/** `newId` is used if the bucket has had no share link since its links were last ended. */
 export function withShareLink(bucket: BucketFields, newId: string, expiresMs: number): Fields {
   const { id = newId, untilMs = 0 } = shareLinksOf(bucket) ?? {};
   const shared = { id, untilMs: Math.max(untilMs, expiresMs), endedMs: linksEndedMs(bucket) ?? 0 };
   return { ...bucket.system, [sharedField]: JSON.stringify(shared) };
 }
 
-/** What was signed with an access key up to this time is void. */
+/** Links that were signed with an access key up to this time are invalid. */
 export const linksEndedMs = ({ system }: BucketFields): number | undefined => endedOf(system)?.atMs;
 
-/** Signature Version 2 has no time of signing, so ending the links refuses new ones too. */
+/**
+ * Signature Version 2 has no time of signing, so ending the links refuses new Version 2 links too.
+ */
 export function refusesV2Links({ system }: BucketFields): boolean {
   const ended = endedOf(system);
   return ended !== undefined && ended.allowsV2 !== true;
@@ -86,7 +89,9 @@ export function withV2LinksAllowed(system: Fields): Fields {
   return ended ? { ...system, [endedField]: JSON.stringify({ ...ended, allowsV2: true }) } : system;
 }
 
-/** Whether the key has signed links that were ended, and that would work again with it. */
+/**
+ * Whether the key has signed links that were ended, and that would work again if the key were set.
+ */
 export const isEndedKey = ({ system }: BucketFields, key: string): boolean =>
   endedOf(system)?.keys.includes(hash('sha256', key)) === true;
 

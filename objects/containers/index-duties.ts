@@ -4,7 +4,7 @@ import { type Fields, noFields } from '../fields.ts';
 import { containerNameOf, createWorkIndex } from '../work-index.ts';
 import type { Container } from './container-service.ts';
 
-/** By the system field that holds the rules. */
+/** The kinds of work, by the system field that holds the rules. */
 const duties = { 's3-lifecycle': 'lifecycle', 's3-inventory': 'inventory' };
 
 /**

@@ -6,7 +6,7 @@ import type { Container } from './container-service.ts';
 /** The system field that lists a bucket's blocks, such as `BlockPublicAcls`. */
 export const publicAccessField = 's3-public-access-block';
 
-/** `publicAccessField` lists those that are on. */
+/** `publicAccessField` lists the flags that are enabled. */
 export const publicAccessFlags = [
   'BlockPublicAcls',
   'IgnorePublicAcls',
@@ -25,9 +25,9 @@ export const newBucketFields = ({ followsMinio }: { readonly followsMinio?: bool
   followsMinio === true ? { [publicAccessField]: 'IgnorePublicAcls' } : {};
 
 /**
- * Present from a bucket's creation until before an object first gets a public ACL. Without it
- * nothing is known about the objects, as in the buckets of earlier releases and of imports.
- * A bucket has it only while every writer of its objects would remove it.
+ * Present from a bucket's creation until before an object first gets a public ACL. Without this
+ * field nothing is known about the objects, as in the buckets of earlier releases and of imports. A
+ * bucket has the field only while every writer of its objects would remove it.
  */
 export const privateObjectsField = 's3-private-objects';
 
@@ -40,7 +40,7 @@ export function withoutPrivateObjects({ [privateObjectsField]: _, ...system }: F
 export const isPublicGrant = ({ grantee: { group } }: Grant): boolean =>
   group === 'AllUsers' || group === 'AuthenticatedUsers';
 
-/** The system fields of an old version, as a new one may have them. */
+/** The system fields of an old version, as a new version may have them. */
 export function withoutBlockedGrants(container: Container, system: Fields): Fields {
   const isBlocked = container.system[publicAccessField]?.split(',').includes('BlockPublicAcls');
   const { owner, grants } = decodeAcl(system[aclField], '');

@@ -49,7 +49,7 @@ export function leasedContainer(
   const { cache, log } = context;
   const entry = cache.entryOf(account, name, containerLeaseMs);
   if (entry !== undefined && cache.isDueForRenewal(entry))
-    // The lease then expires, and requests get the failure themselves.
+    // The lease then expires, and requests get the failure from their own reads.
     fetchContainer(context, entry.container).catch((error: unknown) =>
       log.info({ container: name, reason: messageOf(error) }, 'cannot refresh a cached container'),
     );
@@ -113,7 +113,7 @@ const settingsOf = ({ policy, metadata, system }: Container) => [
 export const hasSameSettings = (a: Container, b: Container): boolean =>
   isDeepStrictEqual(settingsOf(a), settingsOf(b));
 
-/** The container that now has the opened one's name. Fails if the request cannot use it. */
+/** The container that now has the opened container's name. Fails if the request cannot use it. */
 export async function fetchSuccessor(
   context: ObjectContext,
   opened: Container,

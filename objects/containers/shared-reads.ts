@@ -5,12 +5,12 @@
  * Invariant: a caller gets the result of a read that began after its call, as if it had its own.
  */
 
-/** With two, a read that waits for a slow device holds up no other. */
+/** With two, a read that waits for a slow device holds up no other caller. */
 const runningMax = 2;
 
 interface Reads<T> {
   running: number;
-  /** What all callers wait for who came while the others were running. */
+  /** The shared result for the callers that arrived while `runningMax` reads were running. */
   next?: PromiseWithResolvers<T> | undefined;
 }
 

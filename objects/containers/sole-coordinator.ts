@@ -23,7 +23,7 @@ export class SoleCoordinator {
     }
   }
 
-  /** Resolves when no operation relies on it any more. */
+  /** Resolves when no operation relies on `isSole` any more. */
   async end(): Promise<void> {
     this.active = false;
     await Promise.allSettled(this.running);

@@ -8,7 +8,7 @@ import { decryptGcm, encryptGcm } from '#common';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
-/** Present on every object whose metadata is encrypted, even if that is empty. */
+/** Present on every object whose metadata is encrypted, even if the metadata is empty. */
 export const encryptedMetadataField = 'sse-metadata';
 
 const version = 1;

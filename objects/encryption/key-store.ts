@@ -30,7 +30,7 @@ export interface DataKey {
   readonly name: string;
   readonly version: number;
   readonly createdUs: number;
-  /** No object used it when its retirement ended. It still opens. */
+  /** No object used this version when its retirement ended. The version still decrypts. */
   readonly isRetired: boolean;
 }
 
@@ -49,7 +49,7 @@ export interface KeyStoreOptions {
 const knownMax = 1_000;
 /** How late a process may notice a rotation. */
 export const newestCacheMs = 10_000;
-/** These are created at their first use. The second is Amazon's name for its own key. */
+/** These keys are created at their first use. The second is Amazon's name for its own key. */
 const builtInNames = [defaultKeyName, 'alias/aws/s3'];
 
 export class KeyStore {
@@ -64,7 +64,7 @@ export class KeyStore {
     this.sealer = new Sealer(options.secret, 'object keys', options.random);
   }
 
-  /** The same keys as these tables have them, with nothing cached. */
+  /** A key store that reads from `tables`, with nothing cached. */
   over(tables: Tables): KeyStore {
     return new KeyStore({ ...this.options, tables });
   }
@@ -101,7 +101,10 @@ export class KeyStore {
         await this.options.tables.update(refOf(name, version), mark, { frees: true });
   }
 
-  /** Moves a wrapped key from an earlier version to `target`. It gives undefined for any other. */
+  /**
+   * Returns a function that rewraps a key from an earlier version with version `target`. That
+   * function returns undefined for a key of any other version.
+   */
   async rewrapper(name: string, target: number): Promise<(wrapped: string) => string | undefined> {
     const keys = new Map<number, Buffer>();
     for (const { version } of await this.list(name))
@@ -162,7 +165,7 @@ export class KeyStore {
     return this.remember(this.decode(name, row));
   }
 
-  /** Callers that choose the same version get the same key. Others add a version each. */
+  /** Callers that choose the same version get the same key. Other callers add a version each. */
   private async create(name: string, last = 0): Promise<OpenKey> {
     const nowS = Math.floor(this.options.clock.nowUs() / 1e6);
     const version = Math.max(nowS, last + 1, (this.newest.get(name)?.key.version ?? 0) + 1);
@@ -174,7 +177,7 @@ export class KeyStore {
         present === undefined ? value : 'keep',
       ),
     );
-    // Only the row counts, since other processes cannot open what this one merely remembers.
+    // Only the row counts, since other processes cannot open what this process has only cached.
     this.known.delete(`${version} ${name}`);
     return await this.versionOf(name, version);
   }

@@ -33,7 +33,7 @@ export type EncryptionRequest =
     }
   | { readonly kind: 'SSE-C'; readonly customerKey: Buffer };
 
-/** The system fields with the object's key under a newer version, if they need that. */
+/** The system fields with the object's key under a newer version, if the key needs rewrapping. */
 export type Rewrap = (system: Fields) => Fields | undefined;
 
 const ivBytes = 16;
@@ -168,10 +168,13 @@ export class ObjectEncryption {
 export const dataKeyOf = (system: Fields): string =>
   [system[encryptionField], system[keyNameField], system[wrappedKeyField]?.split('.')[0]].join();
 
-/** They are random, so they tell one encrypted write from another. */
+/** IVs are random, so they distinguish one encrypted write from another. */
 export const ivsOf = (system: Fields): string => [system[ivField], system[partIvsField]].join();
 
-/** `after` with the wrapped key of `before`, if its own names a newer version of the data key. */
+/**
+ * `after` with the wrapped key of `before`, if the key of `after` names a newer version of the data
+ * key.
+ */
 export function withFormerWrapping(before: Fields, after: Fields): Fields {
   const [former = '', later = ''] = [before[wrappedKeyField], after[wrappedKeyField]];
   const isNewer = Number.parseInt(later, 10) > Number.parseInt(former, 10);

@@ -2,12 +2,13 @@
  * Retires the former versions of a data key.
  *
  * 1. Wait until every process has noticed the newest version.
- * 2. Rewrap the key of each upload, object and version that names a former one. No body changes.
- * 3. Repeat until a pass finds none, since rows move between tables meanwhile.
+ * 2. Rewrap the key of each upload, object and version that names a former version. No body
+ *    changes.
+ * 3. Repeat until a pass finds no such row, since rows move between tables meanwhile.
  * 4. Mark the versions as retired.
  *
  * Invariant: a retired version keeps its row. A request that began before step 1 and ends after
- * step 3 therefore stores an object that opens, and the next retirement rewraps it.
+ * step 3 therefore stores an object that opens, and the next retirement rewraps the object's key.
  */
 import { inParallel, isFailure } from '#common';
 import type { StoredRow } from '#quorum';
@@ -106,7 +107,7 @@ async function rewrapVersion(context: ObjectContext, { container, row, rewrap }:
     }));
     return true;
   } catch (error) {
-    // It was deleted meanwhile, or has expired.
+    // The object was deleted meanwhile, or has expired.
     if (isFailure(error, 'missing') && error.code !== 'encryption-key-missing') return false;
     throw error;
   }

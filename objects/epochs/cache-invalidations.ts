@@ -17,7 +17,9 @@ export interface Invalidation {
 
 type Listener = (invalidation: Invalidation) => void | Promise<void>;
 
-/** Resolves to true if every other API node has received it or is known to be down. */
+/**
+ * Resolves to true if every other API node has received the invalidation or is known to be down.
+ */
 export type SendInvalidation = (invalidation: Invalidation) => Promise<boolean>;
 
 export class CacheInvalidations {
@@ -44,13 +46,15 @@ export class CacheInvalidations {
     this.listeners.push(listener);
   }
 
-  /** From another API node. Resolves when every worker has it. */
+  /** Takes an invalidation from another API node, and resolves when every worker has it. */
   async receive(invalidation: Invalidation): Promise<void> {
     if (this.threads === undefined) await this.apply(invalidation);
     else await this.threads.callAll('invalidate', [invalidation]);
   }
 
-  /** True if all nodes received it. Waits at most until their cache entries expire. */
+  /**
+   * True if all nodes received the invalidation. Waits at most until their cache entries expire.
+   */
   async announce(invalidation: Invalidation): Promise<boolean> {
     if (this.threads === undefined) return await this.notifyNodes(invalidation);
     // Only the main thread is linked to the other nodes.

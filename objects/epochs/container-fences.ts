@@ -14,14 +14,17 @@ import { decodeShardRow, partitionsOf, shardMapRef, unshardedMap } from '../shar
 
 interface Slot {
   fence: Fence;
-  /** The `tick` at which its epoch was learned. */
+  /** The `tick` at which the fence's epoch was learned. */
   learnedAt: number;
   reading: Promise<void> | undefined;
   readonly writes: Epochs;
 }
 
 export class ContainerFences {
-  /** Rises whenever an epoch is learned. Noted before a row is requested for a cache. */
+  /**
+   * Rises whenever an epoch is learned. Callers note the tick before a row is requested for a
+   * cache.
+   */
   tick = 0;
   private readonly tables: Tables;
   private readonly slots = new Map<string, Slot>();
@@ -30,7 +33,7 @@ export class ContainerFences {
     this.tables = tables;
   }
 
-  /** Epoch 0 until a device refuses that, so a fence that was never raised costs no read. */
+  /** Assumes epoch 0 until a device refuses it, so a fence that was never raised costs no read. */
   of(id: string): Fence {
     return this.slotOf(id).fence;
   }
@@ -64,7 +67,7 @@ export class ContainerFences {
 
   /**
    * Devices enforce only epochs that were stored, so this writes only after an accepted loss has
-   * taken the counter. Otherwise they would refuse its containers for ever.
+   * taken the counter. Otherwise devices would refuse the fence's containers for ever.
    */
   private async restore(id: string, epoch: number): Promise<void> {
     const atLeast = (present: StoredRow | undefined) =>
@@ -78,7 +81,7 @@ export class ContainerFences {
     return this.slotOf(id).writes.within(write);
   }
 
-  /** Waits for the writes in flight under this fence. Later ones carry the epoch known now. */
+  /** Waits for the writes in flight under this fence. Later writes carry the epoch known now. */
   drain(id: string): Promise<void> {
     return this.slotOf(id).writes.next();
   }

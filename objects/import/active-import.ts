@@ -25,7 +25,10 @@ export class ActiveImport {
     this.signal = signal;
   }
 
-  /** Opened at each use, so that local objects need no source and new credentials apply at once. */
+  /**
+   * The source is opened at each use, so that local objects need no source and new credentials
+   * apply at once.
+   */
   get source(): ImportSource {
     const { source, bucket } = this.config;
     const isImported = async (name: string) => {

@@ -89,7 +89,7 @@ export async function download(
   };
 }
 
-/** An ETag that differs may be random, as those of MinIO with `--no-compat` are. */
+/** An ETag that differs may be random, as the ETags of MinIO with `--no-compat` are. */
 async function confirmBody(object: SourceObject, md5: string): Promise<void> {
   const { name } = object.info;
   if (object.readVerified === undefined)

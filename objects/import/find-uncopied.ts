@@ -40,7 +40,8 @@ export async function findUncopied(
     const onlyId = versionId ?? (active.config.hasVersions ? undefined : 'null');
     if (onlyId !== undefined && deleted.has(onlyId)) return undefined;
     const history = await historyOf(active, name);
-    // A deletion may leave a record without removing the marker, which then still hides the rest.
+    // A deletion may leave a record without removing the marker, which then still hides older
+    // versions.
     const markerId = localVersion?.info.versionId;
     const version = history.find(
       ({ versionId: id }) => id === markerId || (!deleted.has(id) && id === (versionId ?? id)),

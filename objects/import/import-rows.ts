@@ -30,12 +30,12 @@ const PassCounts = Type.Object({
   /** Release 0.5 stored neither this nor `keys`. */
   startedUs: Type.Optional(Type.Number()),
   keys: Type.Optional(Type.Number()),
-  /** The source's objects, versions and delete markers. */
+  /** The number of the source's objects, versions and delete markers. */
   objects: Type.Number(),
   bytes: Type.Number(),
-  /** Copied, updated or removed. */
+  /** The number of differences that were copied, updated or removed. */
   differences: Type.Number(),
-  /** Overwritten or deleted by clients of Pileus. */
+  /** Counts what was overwritten or deleted by clients of Pileus. */
   superseded: Type.Number(),
   failed: Type.Number(),
   failures: Type.Array(Type.Object({ name: Type.String(), reason: Type.String() })),
@@ -48,7 +48,7 @@ const Progress = Type.Object({
   container: Type.String(),
   holder: Type.String(),
   phase: Type.Enum(['counting', 'copying', 'comparing', 'verifying']),
-  /** The pass has finished the names up to this one. */
+  /** The pass has finished the names up to this name. */
   cursor: Type.String(),
   pass: PassCounts,
   lastPass: PassCounts,
@@ -59,7 +59,7 @@ const Progress = Type.Object({
   transferredBytes: Type.Number(),
   /** Why the pass is stalled; empty if it is not. */
   error: Type.String(),
-  /** That error ends by itself when the source is back. */
+  /** `error` ends by itself when the source is back. */
   isOutage: Type.Optional(Type.Boolean()),
   updatedUs: Type.Number(),
 });

@@ -34,13 +34,15 @@ export const isChangedAtSource = (error: unknown): boolean =>
 export const isSourceOutage = (error: unknown): boolean =>
   isFailure(error) && error.facts.isOutage === true;
 
-/** Its `versionId` is `null` in a listing of current objects. */
+/** A version at the source. `versionId` is `null` in a listing of current objects. */
 export interface SourceVersion extends Omit<VersionSummary, 'position'> {
   /** The system fields of a delete marker that a Pileus cloud stored. */
   readonly markerFields?: Fields;
-  /** When it was written, if the source knows. An update of metadata moves `modifiedUs`. */
+  /**
+   * When the version was written, if the source knows. An update of metadata moves `modifiedUs`.
+   */
   readonly createdUs?: number;
-  /** The order that it had in the cloud that was backed up. */
+  /** The order that the version had in the cloud that was backed up. */
   readonly order?: string;
   /** The version itself, if it has been fetched together with others. */
   readonly fetched?: SourceObject | undefined;
@@ -65,8 +67,8 @@ export interface SourceObject {
   readonly info: ObjectInfo;
   readonly isEncrypted: boolean;
   /**
-   * Present if the body is as a Pileus cloud stored it, and is checked by the source. These are
-   * all its system fields, with the data key unwrapped.
+   * Present if the body is as a Pileus cloud stored it, and is checked by the source. These are all
+   * the object's system fields, with the data key unwrapped.
    */
   readonly storedFields?: Fields;
   /** The ETag is the MD5 of the body, or of its parts' MD5s. */
@@ -75,7 +77,9 @@ export interface SourceObject {
   partSizes?(isExact: boolean): Promise<readonly number[] | undefined>;
   /** Fails with the fact `hasChanged` if the object has been replaced or deleted. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
-  /** The whole body, checked by the source's own checksums. It decides if the ETag differs. */
+  /**
+   * The whole body, checked by the source's own checksums. That check decides if the ETag differs.
+   */
   readVerified?(): AsyncIterable<Buffer>;
 }
 
@@ -86,16 +90,16 @@ export interface SourceBucket {
 }
 
 export interface ImportSource {
-  /** Buckets that by convention hold this one's segments. */
+  /** Buckets that by convention hold this bucket's segments. */
   readonly companions: readonly string[];
   /** Undefined if the bucket does not exist. */
   inspect(): Promise<SourceBucket | undefined>;
   /** Sorted pages, which may exceed the range. Fails if the bucket does not exist. */
   list(range: SourceRange): AsyncIterable<readonly SourceEntry[]>;
   find(name: string, versionId?: string): Promise<SourceObject | undefined>;
-  /** It never changes, and lists exactly what it has, so its listing needs no other witness. */
+  /** The source never changes and lists exactly what it has, so its listing needs no check. */
   readonly isFixed?: boolean;
-  /** Finds small versions and reads their bodies, with far fewer requests than one for each. */
+  /** Finds small versions and reads their bodies, with far fewer requests than one per version. */
   fetch?(versions: readonly SourceVersion[]): Promise<ReadonlyMap<SourceVersion, SourceObject>>;
 }
 
@@ -104,7 +108,7 @@ export interface OpenSourceRequest {
   readonly bucket: string;
   /** Whether manifests and symlinks can refer to this container of the source. */
   readonly isImported: (container: string) => Promise<boolean>;
-  /** Only the background copy has one. */
+  /** Only the background copy has a signal. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Writes during an import. A write that depends on an object copies it first. */
+/** Writes during an import. A write that depends on an object copies that object first. */
 import { checkConditions, checkDeletion, ruleNoLongerApplies } from '../conditions.ts';
 import { readInContainer } from '../containers/read-container.ts';
 import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-service.ts';
@@ -30,7 +30,7 @@ export async function ensureCopied(
   await copyNow(active, uncopied, { through: version.versionId, ...(remote && { found: remote }) });
 }
 
-/** For Swift's changes of the current version, which depend on all others. */
+/** Precedes Swift's changes of the current version, which depend on all other versions. */
 export async function copyHistory(active: ActiveImport, name: string): Promise<void> {
   const history = await active.ifActive(() => historyOf(active, name));
   if (history !== undefined) await copyNow(active, { name, history }, {});

@@ -33,7 +33,8 @@ async function merge(
   onMisplaced: OnMisplaced,
 ): Promise<Page<ObjectListEntry>> {
   const remote = (await active.ifActive(() => listRemote(active, request, onMisplaced))) ?? [];
-  // Read last, so that it includes names that were skipped above as already copied.
+  // The local listing is read last, so that it includes names that were skipped above as already
+  // copied.
   const local = await listLocal();
   const byKey = new Map([...remote, ...local.entries].map((entry) => [keyOf(entry), entry]));
   const sign = request.reverse ? -1 : 1;

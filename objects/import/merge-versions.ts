@@ -59,7 +59,7 @@ const sortKey = (entry: VersionListEntry, by: 'versionId' | 'position'): string 
   entry.prefix === undefined ? `${entry.name}\0${entry[by]}` : entry.prefix;
 
 interface Remote {
-  /** Its version marker is a position, not an ID. */
+  /** The request's version marker is a position, not an ID. */
   readonly request: ListVersions;
   readonly entries: VersionListEntry[];
 }

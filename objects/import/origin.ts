@@ -1,4 +1,4 @@
-/** Marks copies that no client has changed. An import replaces or removes only those. */
+/** Marks copies that no client has changed. An import replaces or removes only such copies. */
 import { hash } from 'node:crypto';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
@@ -56,7 +56,7 @@ export function withOrigin(
   return { ...info, system: { ...info.system, ...time, [originField]: mark } };
 }
 
-/** Undefined also for a copy that release 0.5.0 or an earlier one stored. */
+/** Undefined also for a copy that release 0.5.0 or earlier stored. */
 export function importedTimeUs({ system }: ObjectInfo): number | undefined {
   return system[importedAtField] === undefined ? undefined : Number(system[importedAtField]);
 }

@@ -1,8 +1,8 @@
 /**
  * Makes one key's imported versions equal to the source's.
  *
- * Invariant: versions are copied newest first, so a key's newest local object is its current one,
- * and reading it needs no source.
+ * Invariant: versions are copied newest first, so a key's newest local object is its current
+ * version, and reading that version needs no source.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isFailure } from '#common';
@@ -40,7 +40,7 @@ import { swapCopy } from './swap-copy.ts';
 export interface ReconcileOptions {
   /** Stops after this version. */
   readonly through?: string | undefined;
-  /** That version, if the caller has just looked it up. */
+  /** The version `through`, if the caller has just looked it up. */
   readonly found?: SourceObject | undefined;
   /** Also compares what listings do not show: metadata, tags and locks. */
   readonly verifies?: boolean;
@@ -50,7 +50,7 @@ export interface ReconcileOptions {
 }
 
 interface Outcome {
-  /** What the source has, which may be more than it listed. */
+  /** The versions that the source has, which may be more than it listed. */
   readonly history: History;
   readonly differences: number;
   readonly superseded: number;
@@ -97,7 +97,8 @@ async function reconcileOnce(
     localVersions(active, name),
     options.hasDeletions === false ? new Set<string>() : deletedVersions(active, name),
   ]);
-  // The listing may be older than the copies, so it is reread before any is replaced or removed.
+  // The listing may be older than the copies, so it is reread before any copy is replaced or
+  // removed.
   const history =
     outdated(active, local, listed).length > 0 ? await historyOf(active, name) : listed;
   let [differences, superseded] = [0, 0];
@@ -143,7 +144,7 @@ async function withoutHidden(
   );
 }
 
-/** A locked copy stays as it is, whatever has happened to it at the source. */
+/** A locked copy stays as it is, whatever has happened to its version at the source. */
 async function unlessLocked<T>(change: Promise<T>): Promise<T | 'locked'> {
   try {
     return await change;

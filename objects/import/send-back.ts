@@ -4,8 +4,9 @@
  * A store may have several addresses, so the decision rests on what the two stores hold:
  *
  * 1. A destination that has the version, as the source had it, needs nothing.
- * 2. If it lacks the version, and the source still has it afterwards, it is another store.
- * 3. If both lack it, the source has deleted or replaced it, and so will the import.
+ * 2. If it lacks the version, and the source still has it afterwards, the destination is another
+ *    store.
+ * 3. If both lack the version, the source has deleted or replaced it, and so will the import.
  *
  * Once the import has ended, nothing is read back, and the source may be gone. A destination that
  * lacks a version then gets it.
@@ -46,7 +47,7 @@ export async function findAtDestination(
   ]);
   const last = new ActiveImport({ context: internals.context, host }, container);
   const origin = originOf(info);
-  // A container remembers the source of its last import only.
+  // A container records the source of its last import only.
   const isOfEarlier = origin !== undefined && origin.importId !== last.config.id;
   if (!isOfEarlier && destination.bucket !== last.config.bucket) return 'absent';
   if (isThere === undefined) return 'unknown';
@@ -56,7 +57,9 @@ export async function findAtDestination(
   return isKept ? 'absent' : 'withdrawn';
 }
 
-/** Keeps the name in the backlog. It is reported, since an import that has stalled prolongs it. */
+/**
+ * Keeps the name in the backlog. The failure is reported, since a stalled import prolongs the wait.
+ */
 export const withdrawnAtSource = (name: string): Failure =>
   new Failure(
     'busy',

@@ -128,8 +128,9 @@ function toHistory({ config }: ActiveImport, listed: readonly SourceVersion[]): 
 }
 
 /**
- * Replication identifies and ranks versions by their orders, so a restore keeps them. It cannot if
- * the newest version is not current, or if the clock is behind and local writes would rank lower.
+ * Replication identifies and ranks versions by their orders, so a restore keeps the orders. That is
+ * impossible if the newest version is not current, or if the clock is behind and local writes would
+ * rank lower.
  */
 function keepsOrders(versions: readonly SourceVersion[], restoredUs = 0): versions is History {
   return versions.every(

@@ -1,12 +1,12 @@
 /**
  * Lists a range of a source, which is not trusted to list as Amazon does:
  *
- * 1. A source that goes folder by folder has `a/` behind it at the marker `a` or `a-b`. If a
+ * 1. A source that goes folder by folder has already passed `a/` at the marker `a` or `a-b`. If a
  *    listing passes such a folder without showing it, the folder is listed by its prefix.
  * 2. MinIO ends a listing early when it has skipped many entries, which are expired or precede the
  *    marker. So an end is confirmed in each folder of the last key, with the delimiter `/`.
- * 3. The first kind also lists `a/…` before `a-b`. If a client's page may end in such a folder, the
- *    key that it lacks is reported as misplaced.
+ * 3. A source of the first kind also lists `a/…` before `a-b`. If a client's page may end in such a
+ *    folder, the key that the page lacks is reported as misplaced.
  * 4. After such an early end MinIO may still list one later key, which hides the gap. So a marker
  *    in a subfolder is sent only with that folder as the prefix, where no entry precedes it.
  */
@@ -78,7 +78,10 @@ async function* fromWithinFolder(source: ImportSource, range: SourceRange, folde
   yield* sourcePages(source, { ...range, marker: next, limit: Math.max(limit, 2) });
 }
 
-/** The keys of the range, from one listing for each folder. It is a witness of `sourcePages`. */
+/**
+ * The keys of the range, from one listing for each folder. The result serves to check
+ * `sourcePages`.
+ */
 export function walkedPages(source: ImportSource, range: SourceRange): Pages {
   return byFolder(source, range, walkedPages);
 }
@@ -115,7 +118,10 @@ function markerFolder({ prefix, marker }: SourceRange): string | undefined {
   return end < 0 ? undefined : marker.slice(0, end + 1);
 }
 
-/** A listing with the delimiter `/`. Stores differ on whether it has the marker's own folder. */
+/**
+ * A listing with the delimiter `/`. Stores differ on whether the listing includes the marker's own
+ * folder.
+ */
 async function* folderPages(source: ImportSource, range: SourceRange): Pages {
   const folder = markerFolder(range);
   if (folder !== undefined && folder !== range.marker) {
@@ -173,11 +179,12 @@ async function* withSkippedFolders(source: ImportSource, range: SourceRange): Pa
       }
     yield page.slice(from);
   }
-  // Other listings may have ended early, and find these folders in order when they confirm that.
+  // Other listings may have ended early, and find these folders in order when they confirm their
+  // end.
   if (range.delimiter === '/') for (const folder of folders) yield* list(folder);
 }
 
-/** A key that sorts just before a folder of the last of `keys`. The first of them is a marker. */
+/** A key that sorts just before a folder of the last of `keys`. `keys[0]` is a marker. */
 async function findOmitted(source: ImportSource, range: SourceRange, keys: readonly string[]) {
   const last = keys.at(-1) ?? '';
   for (
@@ -211,7 +218,7 @@ async function firstPage(pages: Pages): Promise<readonly SourceEntry[]> {
   return [];
 }
 
-/** In the order of keys: for the marker `a-b`, `a-b/` and `a/`. */
+/** The folders in the order of keys. For the marker `a-b` they are `a-b/` and `a/`. */
 function foldersAfterMarker(range: SourceRange): string[] {
   const { prefix, marker } = range;
   if (!marker.startsWith(prefix)) return [];

@@ -1,8 +1,8 @@
 /**
  * Spares the counts of one quota the scan of containers with many unfinished uploads (DESIGN.md).
  *
- * Invariant: their parts are at most what the scans found, plus the claims that had not ended when
- * this was created.
+ * Invariant: the parts of those uploads are at most what the scans found, plus the claims that had
+ * not ended when this object was created.
  */
 import type { Clock } from '#common';
 import type { PartitionTotals } from '#quorum';
@@ -10,7 +10,7 @@ import type { PartCounter } from '../containers/container-holdings.ts';
 import type { CountedContainer } from '../containers/counted-container.ts';
 import type { Amount } from './quota-service.ts';
 
-/** What has ended under the quota, by API node. */
+/** The claims that have ended under the quota, by API node. */
 export type EndedClaims = ReadonlyMap<string, Amount>;
 
 interface Scan {
@@ -19,7 +19,7 @@ interface Scan {
   readonly parts: PartitionTotals;
 }
 
-/** So few uploads are counted each time, in one round of calls. */
+/** Up to this many uploads are scanned at every count, in one round of calls. */
 const scannedEachTimeMax = 32;
 const reuseMsMin = 10_000;
 /** A slow scan is reused for this multiple of its duration. */
@@ -31,7 +31,7 @@ export class KeptParts implements PartCounter {
   private readonly clock: Clock;
   private readonly before: EndedClaims;
   private readonly scans = new Map<string, Scan>();
-  /** Since the scans. */
+  /** The number of uploads that were added since the scans. */
   private addedUploads = 0;
   private expiresMs = Number.POSITIVE_INFINITY;
 
@@ -94,7 +94,8 @@ export class KeptParts implements PartCounter {
       const since = (of: keyof Amount) => ended[of] - (this.before.get(name)?.[of] ?? 0);
       if (since('bytes') < 0 || since('entries') < 0) return undefined;
       objects += since('objects');
-      // A part is an entry but no object. A tally does not tell its bytes from those of objects.
+      // A part is an entry but no object. A tally does not distinguish the bytes of parts from
+      // those of objects.
       const parts = since('entries') - since('objects');
       if (parts <= 0) continue;
       missed.entries += parts;

@@ -8,10 +8,10 @@
  *    last count found, or that count expires.
  * 2. Otherwise a claim waits for a count that begins after it arrived. So a refusal never rests on
  *    an old figure, and a deletion frees quota at once.
- * 3. It then asks the other API nodes what they have admitted meanwhile. Each node records a claim
- *    before it asks, so of two rivals at least one sees the other, and withdraws.
+ * 3. The node then asks the other API nodes what they have admitted meanwhile. Each node records a
+ *    claim before it asks, so of two competing claims at least one sees the other, and withdraws.
  * 4. Only a claim within the small share goes ahead without the answer of a slow node.
- * 5. A count reuses the scans of unfinished uploads (`KeptParts`). They are repeated in the
+ * 5. A count reuses the scans of unfinished uploads (`KeptParts`). The scans are repeated in the
  *    background, and for a claim only if its answer depends on what has changed since.
  */
 import { backoffMs, type Clock, type Logger, type Random, unlessLate } from '#common';
@@ -26,7 +26,7 @@ export interface MeterParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Must be exact for `written`, the containers of the waiting claims. */
+  /** The count must be exact for `written`, the containers of the waiting claims. */
   count(written: readonly CountedContainer[], parts: PartCounter): Promise<Amount>;
   askPeers(): ReturnType<AskPeers>;
 }
@@ -39,18 +39,18 @@ export interface Excess {
 }
 
 interface Count {
-  /** At most. */
+  /** The upper bound of the usage. */
   readonly used: Amount;
   /** Less than `used` where earlier scans were reused. */
   readonly usedMin: Amount;
   /** The earlier scans. */
   readonly reused: KeptParts | undefined;
-  /** As they were before the count began. */
+  /** The claims that had ended before the count began. */
   readonly ended: Amount;
   readonly peers: Tallies;
   /** A node was too slow to be among `peers`. */
   readonly isPartial: boolean;
-  /** As it was when the count ended. */
+  /** The amount that had been admitted when the count ended. */
   readonly admitted: Amount;
   /** The bound on usage when the count ended. */
   readonly bound: Amount;
@@ -62,7 +62,7 @@ const roomShares = 64;
 const reuseMsMin = 2_000;
 /** A slow count is reused for this multiple of its duration. */
 const reuseRatio = 20;
-/** A small claim waits no longer for another node's tally. */
+/** The longest time that a small claim waits for another node's tally. */
 const tallyMsMax = 500;
 const attemptsMax = 4;
 const backoff = { firstMs: 20, maxMs: 200 };
@@ -126,8 +126,8 @@ export class QuotaMeter implements QuotaTally {
           this.isKeptDoubted ||= count.reused === this.kept;
           continue;
         }
-        // Only other claims are in the way. One that has just been written counts twice until it
-        // ends, and a rival on another node may have withdrawn too.
+        // Only other claims are in the way. A claim whose write has just finished counts twice
+        // until it ends, and a competing claim on another node may have withdrawn too.
         await clock.sleep(backoffMs(attempt - 1, backoff, random));
       }
     } finally {
@@ -137,7 +137,7 @@ export class QuotaMeter implements QuotaTally {
 
   end(amount: Amount): void {
     this.ended = plus(this.ended, amount);
-    // A new upload hides from the next count that another has ended.
+    // A new upload hides from the next count that another upload has ended.
     if (this.kept && amount.objects > 0 && amount.bytes === 0) this.kept.mayBeTooHigh = true;
   }
 
@@ -189,7 +189,7 @@ export class QuotaMeter implements QuotaTally {
     }
   }
 
-  /** One count runs at a time. The claims that arrive meanwhile share the next. */
+  /** One count runs at a time. The claims that arrive meanwhile share the next count. */
   private countFromNow(container: CountedContainer | undefined): Promise<Count> {
     if (this.next === undefined) {
       const written = new Map<string, CountedContainer>();
@@ -255,7 +255,7 @@ export class QuotaMeter implements QuotaTally {
   }
 }
 
-/** The invariant's bound, given what this node and the others have admitted by now. */
+/** The invariant's bound, given what this node and the other nodes have admitted by now. */
 function boundOf(
   count: Pick<Count, 'used' | 'ended' | 'peers'>,
   admitted: Amount,

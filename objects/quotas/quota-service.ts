@@ -41,13 +41,13 @@ export interface QuotaTally {
 /** Asks the other API nodes, by name. An answer is undefined if its node has become unreachable. */
 export type AskPeers = (key: string) => ReadonlyMap<string, Promise<QuotaTally | undefined>>;
 
-/** For each second. Null for no limit. */
+/** Limits per second. Null means no limit. */
 export interface Rates {
   readonly requests: number | null;
   readonly bytes: number | null;
 }
 
-/** Members exchange tallies by its key (docs/formats/member-calls.md). */
+/** Members exchange tallies by the limit's key (docs/formats/member-calls.md). */
 export interface RateLimit extends Rates {
   readonly key: string;
 }
@@ -76,7 +76,7 @@ export interface QuotaService {
     amount: Spending,
     backlogMsMax: number | null,
   ): Promise<number | null>;
-  /** For another API node. Only the main thread has tallies. */
+  /** The tally for another API node. Only the main thread has tallies. */
   tally(key: string): QuotaTally;
   /** Without a transport, the running uploads of other API nodes are not seen. */
   askPeersWith(ask: AskPeers | undefined): void;

@@ -20,7 +20,7 @@ import {
 } from './quota-service.ts';
 import { RateMeters } from './rate-meters.ts';
 
-/** One quota. Members exchange tallies by its key (docs/formats/member-calls.md). */
+/** One quota. Members exchange tallies by the quota's key (docs/formats/member-calls.md). */
 interface Scope {
   readonly key: string;
   /** Null for a container's own quota, and empty for all policies of the account. */
@@ -42,7 +42,7 @@ interface QuotaParts {
   readonly threads: ThreadCalls;
 }
 
-/** Beyond this, the meters without claims are dropped. */
+/** Beyond this number, the meters without claims are dropped. */
 const metersMax = 10_000;
 
 export class Quotas implements QuotaService {

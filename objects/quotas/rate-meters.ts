@@ -1,22 +1,22 @@
 /**
  * The meters of rate limits, in a process's main thread. A spender waits until its own part has
- * drained. While a meter is in use, what the other members spend raises it too.
+ * drained. While a meter is in use, what the other members spend raises its level too.
  */
 import { type Clock, RateLimiter } from '#common';
 import type { AskPeers, RateLimit, Spending } from './quota-service.ts';
 
-/** So much of a limit can be spent at once. */
+/** The allowance of this much time can be spent at once. */
 const burstMs = 1_000;
 const askEveryMs = 250;
 /** What another member spent over a longer time than this has probably drained. */
 const tallyAgeMsMax = 2_000;
-/** Beyond this, the meters that have drained are dropped. */
+/** Beyond this number, the meters that have drained are dropped. */
 const metersMax = 10_000;
 
 const both: Spending = { requests: 1, bytes: 1 };
 
 class Meter {
-  /** By this process, since the meter was made. */
+  /** What this process has spent since the meter was created. */
   readonly spent = { requests: 0, bytes: 0 };
   /** What the other members had spent when they last answered. */
   readonly peers = new Map<string, Spending & { readonly atMs: number }>();
@@ -104,7 +104,9 @@ export class RateMeters {
     return meter;
   }
 
-  /** Asks the other members, and again while spenders wait. No request waits for their answers. */
+  /**
+   * Asks the other members, and asks again while spenders wait. No request waits for their answers.
+   */
   private watch(key: string, meter: Meter): void {
     const { clock } = this;
     const answers = this.askPeers(key);

@@ -46,7 +46,7 @@ export function withQuotas(service: ObjectService): ObjectService {
   };
 }
 
-/** A marker that hides an object is always accepted. Others have no bound but the quota. */
+/** A marker that hides an object is always accepted. Other markers have no bound but the quota. */
 function limitingMarkers({ objects, quotas }: ObjectService): ObjectOperations['delete'] {
   return async (ref, options = {}) => {
     // The home region decides a conditional deletion, and cannot call back.
@@ -63,7 +63,7 @@ function limitingContainers({ containers, quotas }: ObjectService): ContainerSer
   return (request) => {
     const { account, name, policy = defaultPolicy } = request;
     const claiming = quotas.claim({ account, policy }, { entries: 1 }).catch(async (refusal) => {
-      // Clients create their container before each job, also one that only deletes.
+      // Clients create their container before each job, even before a job that only deletes.
       await containers.open(account, name).catch((error: unknown) => {
         throw isFailure(error, 'missing') ? refusal : error;
       });

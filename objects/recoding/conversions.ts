@@ -1,4 +1,6 @@
-/** Converts buckets to a code or a class of disks: new objects at once, and stored ones later. */
+/**
+ * Converts buckets to a code or a class of disks: new objects at once, and stored objects later.
+ */
 import { Failure } from '#common';
 import type { Code } from '#quorum';
 import type { DiskClass } from '#ring';
@@ -9,19 +11,19 @@ import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
 import { BucketWalker } from '../walker/bucket-walker.ts';
-import { recodeTurn } from './recode-job.ts';
+import { visitRecodeTask } from './recode-job.ts';
 import { keyOf, type RecodeTask } from './recode-queue.ts';
 
 export interface ConversionState {
-  /** Such as `4+2`. */
+  /** The code, such as `4+2`. */
   readonly erasure_code: string | null;
   /** Null if the size of an object decides. */
   readonly disks: DiskClass | null;
-  /** Otherwise `disks` has no effect. */
+  /** If false, `disks` has no effect. */
   readonly has_disk_classes: boolean;
   /** The objects and versions that a running conversion has finished. */
   readonly converted_objects: number | null;
-  /** Those that it leaves as they are, by the reason. They are shown for a week after its end. */
+  /** The number of objects that a conversion skips, by reason. Shown for a week after its end. */
   readonly unconverted: Readonly<Record<'shared' | 'too_large' | 'unreadable', number>> | null;
 }
 
@@ -40,7 +42,7 @@ export class Conversions {
         name: 'erasure coding',
         everyMs: 60_000,
         queue: context.recodes,
-        visit: (turn, task) => recodeTurn(context, turn, task),
+        visit: (visit, task) => visitRecodeTask(context, visit, task),
       },
     );
   }
@@ -58,7 +60,7 @@ export class Conversions {
     await this.convert(converted);
   }
 
-  /** Also with the present choice, which moves what is on the other class. */
+  /** May repeat the present choice, which moves the objects that are on the other class. */
   async setDisks(container: Container, disks: DiskClass | 'auto'): Promise<void> {
     const { coding, blobs } = this.context;
     const change = ({ policy, system: { [disksField]: _, ...system } }: Container) => {

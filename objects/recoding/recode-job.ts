@@ -1,42 +1,43 @@
 /**
- * One turn of a task of `recode-queue.ts`. A pass over a container skips what does not fit, since
- * smaller objects may make room for it. It is repeated while the space of those is being freed.
+ * One visit to a task of `recode-queue.ts`. A pass over a container skips what does not fit, since
+ * smaller objects may make room for it. The pass is repeated while the space of converted objects
+ * is being freed.
  */
 import { isFailure, messageOf } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { isAtHome } from '../regions/bucket-regions.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { toVersionRow } from '../versions/version-rows.ts';
-import type { Turn } from '../walker/bucket-walker.ts';
+import type { Visit } from '../walker/bucket-walker.ts';
 import { noHeadroom } from '../walker/headroom.ts';
 import { findMissingLayout, recodeObject } from './recode-object.ts';
 import { newPass, type RecodeTask } from './recode-queue.ts';
 
 const pageRowsMax = 1_000;
-const turnMsMax = 1_000;
+const visitMsMax = 1_000;
 /** Compaction frees the space of a deleted blob. */
 const compactionMs = 120_000;
 
 /** Returns what is left of the task. */
-export async function recodeTurn(
+export async function visitRecodeTask(
   context: ObjectContext,
-  turn: Turn,
+  visit: Visit,
   task: RecodeTask,
 ): Promise<RecodeTask | undefined> {
-  if (!isAtHome(turn.container)) return undefined;
+  if (!isAtHome(visit.container)) return undefined;
   if (task.object === '')
-    return await visitPage(context, turn, task.passedUs === 0 ? task : { ...task, ...newPass });
-  const outcome = await recode(context, turn, task);
+    return await visitPage(context, visit, task.passedUs === 0 ? task : { ...task, ...newPass });
+  const outcome = await recode(context, visit, task);
   if (outcome === 'tooLarge')
-    turn.skipped(`${task.container}/${task.object}`, noHeadroom('Its coded copy does not fit'));
+    visit.skipped(`${task.container}/${task.object}`, noHeadroom('Its coded copy does not fit'));
   return outcome === 'tooLarge' || outcome === 'changing' ? task : undefined;
 }
 
 /** Versions move from the first table to the second, so this order misses none. */
-async function visitPage(context: ObjectContext, turn: Turn, task: RecodeTask) {
+async function visitPage(context: ObjectContext, visit: Visit, task: RecodeTask) {
   const { clock, tables, recodes } = context;
-  const { container } = turn;
-  const untilMs = clock.monotonicMs() + turnMsMax;
+  const { container } = visit;
+  const untilMs = clock.monotonicMs() + visitMsMax;
   const next = { ...task, table: task.table || objectTable };
   const range = { table: next.table, partition: container.id, marker: task.after };
   const page = await tables.list({ ...range, limit: pageRowsMax, skippedMax: 16 * pageRowsMax });
@@ -44,26 +45,26 @@ async function visitPage(context: ObjectContext, turn: Turn, task: RecodeTask) {
     const row = toVersionRow(stored);
     if (findMissingLayout(context, container, row) !== undefined) {
       const version = { object: row.info.name, versionId: row.info.versionId ?? 'null' };
-      const outcome = await recode(context, turn, version);
+      const outcome = await recode(context, visit, version);
       if (outcome === 'rewritten') next.rewrittenUs = clock.latestUs();
       else if (outcome === 'changing')
         await recodes.addObject(container, { ...version, blobId: row.blobs[0]?.id ?? '' });
       else if (outcome !== 'unneeded') next[outcome] += 1;
     }
     [next.after, next.visited] = [stored.sort, next.visited + 1];
-    if (turn.isOver() || clock.monotonicMs() >= untilMs) return next;
+    if (visit.isOver() || clock.monotonicMs() >= untilMs) return next;
   }
   if (page.more) return { ...next, after: page.stoppedAfter ?? next.after };
   if (next.table === objectTable) return { ...next, table: versionTable, after: '' };
-  return endPass(context, turn, next);
+  return endPass(context, visit, next);
 }
 
-function endPass({ clock, log, settings }: ObjectContext, turn: Turn, task: RecodeTask) {
+function endPass({ clock, log, settings }: ObjectContext, visit: Visit, task: RecodeTask) {
   const { account, container, shared, tooLarge, unreadable } = task;
   const nowUs = clock.latestUs();
   const freedUs = task.rewrittenUs + (settings.blobDeleteDelayMs + compactionMs) * 1000;
   if (tooLarge > 0 && nowUs < freedUs) {
-    turn.pause(noHeadroom(`Until old copies are freed, ${tooLarge} objects do not fit`));
+    visit.pause(noHeadroom(`Until old copies are freed, ${tooLarge} objects do not fit`));
     return { ...task, passedUs: nowUs };
   }
   if (shared + tooLarge + unreadable === 0) return undefined;
@@ -74,7 +75,7 @@ function endPass({ clock, log, settings }: ObjectContext, turn: Turn, task: Reco
 
 async function recode(
   context: ObjectContext,
-  { container }: Turn,
+  { container }: Visit,
   { object, versionId }: Pick<RecodeTask, 'object' | 'versionId'>,
 ) {
   try {
@@ -82,11 +83,11 @@ async function recode(
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (error.code === 'no-headroom') return 'tooLarge';
-    // The completion of its upload, or a newer write, is awaited by a task of its own.
+    // A separate task waits for the completion of the object's upload, or for a newer write.
     if (error.kind === 'conflict') return 'changing';
     if (error.kind === 'missing' && error.code !== 'blob-missing') return 'unneeded';
     if (!['missing', 'corrupt', 'invalid'].includes(error.kind)) throw error;
-    // `verify` reports it if it is damaged.
+    // `verify` reports the object if it is damaged.
     const facts = { account: container.account, container: container.name, object };
     context.log.warn({ ...facts, reason: messageOf(error) }, 'an object was not converted');
     return 'unreadable';

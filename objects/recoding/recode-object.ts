@@ -40,7 +40,9 @@ export function findMissingLayout(
   return row.blobs.every((blob) => isOnDisks(context.blobs, blob, disks)) ? undefined : { disks };
 }
 
-/** For a row that has just been written, perhaps by an upload that began before a conversion. */
+/**
+ * Called for a row that has just been written, perhaps by an upload that began before a conversion.
+ */
 export async function queueUnlessCoded(
   context: ObjectContext,
   written: Container,

@@ -10,18 +10,20 @@ import { listAll } from '../rows/list-all.ts';
 import type { BucketTask, Skipped, TaskQueue } from '../walker/bucket-walker.ts';
 
 export interface RecodeTask {
-  /** The sort key of its row. */
+  /** The sort key of the task's row. */
   readonly key: string;
   readonly account: string;
   readonly container: string;
   /** Empty for a whole container. */
   readonly object: string;
   readonly versionId: string;
-  /** In a container: the table and the last row that were visited, and the number of rows. */
+  /**
+   * For a whole container: the table and the last row that were visited, and the number of rows.
+   */
   readonly table: string;
   readonly after: string;
   readonly visited: number;
-  /** Tells a conversion from an earlier one of the same container. */
+  /** Distinguishes a conversion from an earlier conversion of the same container. */
   readonly queuedUs: number;
   /** The rows of this pass that stay as they are, by the reason. */
   readonly shared: number;
@@ -29,7 +31,10 @@ export interface RecodeTask {
   readonly unreadable: number;
   /** When an object was last rewritten. Its space is freed later. */
   readonly rewrittenUs: number;
-  /** When the pass ended. Another follows unless the task has ended too. Both are 0 until then. */
+  /**
+   * When the pass ended. Another pass follows unless the task has ended too. Both times are 0 until
+   * then.
+   */
   readonly passedUs: number;
   readonly endedUs: number;
 }
@@ -135,7 +140,7 @@ function encodeTask({ key: _, ...fields }: RecodeTask): RowValue {
 
 function decodeTask({ sort, meta }: StoredRow): RecodeTask {
   const row = new JsonRow('d', meta);
-  // Release 0.5.0 does not write these.
+  // Release 0.5.0 does not write these fields.
   const added = (name: string) => (row.has(name) ? row.number(name) : 0);
   return {
     key: sort,

@@ -15,7 +15,7 @@ const RegionCopy = Type.Object({
 });
 export type RegionCopy = Static<typeof RegionCopy>;
 
-/** Only the home changes this part. */
+/** Only the home region changes this part. */
 const SharedRegionState = Type.Object({
   uid: Type.String(),
   policy: Type.String(),
@@ -25,11 +25,17 @@ const SharedRegionState = Type.Object({
   /** Rises with each change of this record or of the container's settings. */
   revision: Type.Integer(),
   copies: Type.Array(RegionCopy),
-  /** Copies that must still send everything home: leaving ones, or all if the home moved. */
+  /**
+   * Copies that must still send everything to the home: the copies that are leaving, or all copies
+   * if the home moved.
+   */
   awaited: Type.Array(Type.String()),
   /** The bucket takes no writes: it is being deleted or, at revision 0, created. */
   isClosing: Type.Boolean(),
-  /** The regions in which the bucket asks for a copy and has none, because they were removed. */
+  /**
+   * The regions in which the bucket asks for a copy and has none, because those regions were
+   * removed.
+   */
   missing: Type.Optional(Type.Array(Type.String())),
   /** Copies that were added later, and do not have everything yet. */
   filling: Type.Optional(Type.Array(Type.String())),
@@ -39,7 +45,7 @@ const SharedRegionState = Type.Object({
   changedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
   /** The ID of the ordinary container that became the bucket, if there was one. */
   containerId: Type.Optional(Type.String()),
-  /** When it did so, by the clock of its region. */
+  /** When that container became the bucket, by the clock of its region. */
   convertedUs: Type.Optional(Type.Number()),
 });
 export type SharedRegionState = Static<typeof SharedRegionState>;
@@ -52,7 +58,10 @@ const LocalRegionState = Type.Object({
   isDrained: Type.Boolean(),
   /** By region ID, the epochs of the copies that were then shown to have everything. */
   drainedTo: Type.Optional(Type.Record(Type.String(), Type.String())),
-  /** By tag, until when that copy's writes had arrived here when the floor last rose. */
+  /**
+   * For each copy's tag, the time until which that copy's writes had arrived here when the floor
+   * last rose.
+   */
   receivedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
   /** The region's epoch when the copy was created, or took its peers' settings after a rollback. */
   epoch: Type.Optional(Type.String()),
@@ -72,7 +81,7 @@ function split({ self, floorUs, isDrained, drainedTo, receivedUs, epoch, ...shar
   return { shared, local: { self, floorUs, isDrained, drainedTo, receivedUs, epoch } };
 }
 
-/** Rows that release 0.3 has rewritten have local fields here. They are dropped. */
+/** Rows that release 0.3 has rewritten have local fields here. Those fields are dropped. */
 export const sharedOf = (system: Fields): SharedRegionState =>
   split(checked(SharedRegionState, JSON.parse(system[sharedField] ?? 'null'))).shared;
 

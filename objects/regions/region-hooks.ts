@@ -29,10 +29,13 @@ export interface JoinedBuckets extends Pick<ObjectOperations, 'restore'> {
   /** The local region comes first. */
   regionNames(): readonly string[];
   policyNames(): readonly string[];
-  /** Differs after a rollback: by the epoch once it is noticed, and by the cut that hides it. */
+  /**
+   * Changes with a rollback: the link is cut at first, and the epoch changes once the rollback is
+   * noticed.
+   */
   linkState(): string;
   statusOf(container: Container, info: ObjectInfo): 'PENDING' | 'COMPLETED' | 'REPLICA';
-  /** Creates every container, also one that stays in this region. */
+  /** Creates every container, even a container that stays in this region. */
   createBucket(request: CreateContainer): ReturnType<ContainerService['create']>;
   changeBucket(container: Container, change: ContainerUpdate): Promise<Container>;
   deleteBucket(container: Container): Promise<void>;

@@ -21,7 +21,8 @@ export interface FeedDestination {
   /**
    * Brings the destination up to date with one name; must be idempotent. A failed name is retried
    * without delaying others. A failure with the fact `retryAfterMs` pauses the whole destination,
-   * and one with `isDeferred` is not reported. Names from a scan always come through the backlog.
+   * and a failure with `isDeferred` is not reported. Names from a scan always come through the
+   * backlog.
    */
   send?(name: string, signal: AbortSignal, isFromBacklog: boolean): Promise<void>;
   /** Like `send`, for the container's own row. */
@@ -38,7 +39,7 @@ export interface FeedConsumer {
   /** Shown to operators, and part of stored keys. */
   readonly name: string;
   readonly remedy: string;
-  /** Depends only on the container's row. */
+  /** The result depends only on the container's row. */
   destinations(container: Container): readonly FeedDestination[];
 }
 
@@ -53,7 +54,7 @@ export interface JobProgress extends ContainerName {
 }
 
 export interface FeedProgress {
-  /** Applies to every job that is not in `behind`. */
+  /** This time applies to every job that is not in `behind`. */
   readonly throughUs: number;
   readonly behind: readonly JobProgress[];
   /** The progress covers only these consumers. */
@@ -63,13 +64,16 @@ export interface FeedProgress {
 }
 
 export interface Replication {
-  /** The result unregisters it. The process with the most consumers becomes the follower. */
+  /**
+   * The returned function unregisters the consumer. The process with the most consumers becomes the
+   * follower.
+   */
   register(consumer: FeedConsumer): () => Promise<void>;
   /** Must precede a change that gives the container a destination. */
   follow(container: ContainerName): Promise<void>;
-  /** Works in any process, and may be a second old. */
+  /** Works in any process, and the result may be a second old. */
   progress(): Promise<FeedProgress>;
-  /** Undefined unless this process is the follower. It reads no row. */
+  /** Undefined unless this process is the follower. Reads no row. */
   localProgress(): Promise<FeedProgress | undefined>;
 }
 

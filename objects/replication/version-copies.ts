@@ -23,16 +23,16 @@ import { lockModeField } from '../versions/version-lock.ts';
 import type { VersionRow } from '../versions/version-rows.ts';
 
 export interface ListedVersion {
-  /** As stored: encrypted metadata is not decrypted. */
+  /** The fields as stored: encrypted metadata is not decrypted. */
   readonly info: ObjectInfo;
   readonly isDeleteMarker: boolean;
-  /** The ID of a copy: the version's own, unless that is `null`. */
+  /** The ID of a copy: the version's own ID, unless that is `null`. */
   readonly order: string;
 }
 
 export interface CopyVersion {
   readonly source: VersionedRef;
-  /** Must be versioned. */
+  /** The target must be versioned. */
   readonly target: Container;
   /** Computes the copy's system fields. `present` is an earlier copy, if any. */
   readonly system: (present: ObjectInfo | undefined) => Fields;
@@ -45,7 +45,7 @@ export class VersionCopies {
     this.context = context;
   }
 
-  /** The newest first. */
+  /** Lists the versions, newest first. */
   async *list(ref: ObjectRef): AsyncIterable<ListedVersion> {
     for await (const { info, version } of (await readVersions(this.context, ref, false)).all())
       if (version.kind !== 'absence')

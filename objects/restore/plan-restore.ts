@@ -12,7 +12,10 @@ import { lastingFields } from './reinstate-version.ts';
 
 export interface RestoreScope {
   readonly prefix: string;
-  /** `revert` returns all objects to `atMs`. `undelete` returns those deleted after it. */
+  /**
+   * `revert` returns all objects to `atMs`. `undelete` returns the objects that were deleted after
+   * that time.
+   */
   readonly mode: 'revert' | 'undelete';
   readonly atMs: number;
 }
@@ -24,7 +27,10 @@ export interface RestoreChange {
   readonly wanted: ObjectInfo | undefined;
   /** The position of the current version or delete marker. Empty if there is none. */
   readonly current: string;
-  /** After `startedMs`: `done` by the restore itself, or `superseded` by a client's write. */
+  /**
+   * What has happened to the name since `startedMs`: `done` by the restore itself, or `superseded`
+   * by a client's write.
+   */
   readonly state: 'open' | 'done' | 'superseded';
 }
 
@@ -102,7 +108,7 @@ async function changeOf(
   return { name, action, wanted, current, state };
 }
 
-/** An earlier restore may have left an equal version, which needs no further one. */
+/** An earlier restore may have left an equal version, so that no new version is needed. */
 function isEqual(one: ObjectInfo | undefined, other: ObjectInfo | undefined): boolean {
   if (one === undefined || other === undefined || one === other) return one === other;
   return isDeepStrictEqual(comparable(one), comparable(other));

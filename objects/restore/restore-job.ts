@@ -8,7 +8,7 @@ import type { ObjectContext } from '../context.ts';
 import type { DeleteOutcome, ObjectOperations, ObjectRef, PutOutcome } from '../object-service.ts';
 import type { QuotaService } from '../quotas/quota-service.ts';
 import { objectOfSize, withClaim } from '../quotas/quota-service.ts';
-import type { Turn } from '../walker/bucket-walker.ts';
+import type { Visit } from '../walker/bucket-walker.ts';
 import { planRestore, type RestoreChange } from './plan-restore.ts';
 import { reinstateVersion } from './reinstate-version.ts';
 import { checkRestorable, countsOf, noCounts, type RestoreTask } from './restore-tasks.ts';
@@ -19,12 +19,12 @@ export interface RestoreParts {
     readonly containers: ContainerService;
     readonly quotas: QuotaService;
   };
-  /** These run a write, and tell others about it. */
+  /** `creating` and `deleting` run a write, and announce it. */
   creating(ref: ObjectRef, write: () => Promise<PutOutcome>): Promise<unknown>;
   deleting(ref: ObjectRef, remove: () => Promise<DeleteOutcome>): Promise<unknown>;
 }
 
-type Restoring = RestoreParts & Turn & { readonly context: ObjectContext };
+type Restoring = RestoreParts & Visit & { readonly context: ObjectContext };
 
 const writesInFlightMax = 32;
 /** A longer wait is left to a later round. */
@@ -32,11 +32,11 @@ const sleepMsMax = 1_000;
 const failuresMax = 10;
 const failingKinds = ['missing', 'corrupt', 'invalid', 'conflict'];
 
-/** A failure stays in the task, for the command that follows it. */
+/** A failure stays in the task, for the command that follows the restore. */
 export async function restorePage(restoring: Restoring, task: RestoreTask): Promise<RestoreTask> {
   const { clock } = restoring.context;
-  // The restore's own versions are recognized by their later time, and undone by it. The member
-  // that started it may have a faster clock.
+  // The restore's own versions are recognized by their later time, and undone by that time. The
+  // member that started the restore may have a faster clock.
   while (!isInFuture(clock, task.startedMs * 1000)) {
     const earlyMs = task.startedMs + 1 - Math.floor(clock.latestUs() / 1000);
     if (earlyMs <= 0) break;
@@ -46,7 +46,7 @@ export async function restorePage(restoring: Restoring, task: RestoreTask): Prom
   try {
     checkRestorable(restoring.container, task, task.startedMs);
     const first = await applyPage(restoring, task);
-    // The write that got in between may be this restore's own, from before a crash. A plan tells.
+    // The conflicting write may be this restore's own, from before a crash. A new plan shows that.
     const hasConflict = first.counts.superseded > task.counts.superseded;
     const next = hasConflict ? await applyPage(restoring, task) : first;
     return next.state === 'done' ? { ...next, endedMs: Math.floor(clock.latestUs() / 1000) } : next;

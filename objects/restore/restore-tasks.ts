@@ -32,13 +32,15 @@ const RestoreTask = Type.Object({
   after: Type.String(),
   /** The number of changes that the preview found. */
   expected: count,
-  /** Of the names up to `after`. */
+  /** The counts of the names up to `after`. */
   counts: Counts,
-  /** The outcomes so far in the page that follows. Its next visit counts them again. */
+  /**
+   * The outcomes so far in the page that follows. The next visit to that page counts them again.
+   */
   unfinished: Type.Optional(Type.Object({ after: Type.String(), counts: Counts })),
-  /** The first few. */
+  /** The first few failures. */
   failures: Type.Array(Type.Object({ name: Type.String(), reason: Type.String() })),
-  /** Why the last step failed. It is repeated. */
+  /** Why the last step failed. The step is repeated. */
   error: Type.String(),
   endedMs: Type.Optional(Type.Number()),
 });

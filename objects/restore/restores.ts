@@ -1,4 +1,7 @@
-/** Previews, starts and runs restores. A container has at most one, running or recently ended. */
+/**
+ * Previews, starts and runs restores. A container has at most one restore, running or recently
+ * ended.
+ */
 import { sumOf } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
@@ -99,7 +102,7 @@ export class Restores {
       {
         name: 'bucket restore',
         everyMs: 5_000,
-        visit: (turn, task) => restorePage({ ...parts, ...turn, context }, task),
+        visit: (visit, task) => restorePage({ ...parts, ...visit, context }, task),
         queue: {
           list: (skipped) => this.running(skipped),
           read: ({ key: id }) =>

@@ -3,16 +3,16 @@ import type { Buffer } from 'node:buffer';
 
 export interface BodyBlob {
   readonly id: string;
-  /** Of the object's bytes that it holds. */
+  /** The number of the object's bytes that the blob holds. */
   readonly length: number;
-  /** Only of a compressed blob: its own length. */
+  /** The length of a compressed blob as stored. Absent for other blobs. */
   readonly storedLength?: number;
   /** Not stored: since when this process has held the reference without a row's protection. */
   readonly heldSinceUs?: number;
   /**
-   * The loss epoch in which this reference is known to be the blob's only one, or `noEpoch` if the
-   * blob is shared. A row stores the lowest of its blobs. The default is 0, which is no cluster's
-   * epoch: the rows of earlier releases state nothing.
+   * The loss epoch in which this reference is known to be the blob's only reference, or `noEpoch`
+   * if the blob is shared. A row stores the lowest epoch of its blobs. The default is 0, which is
+   * no cluster's epoch: the rows of earlier releases state nothing.
    */
   readonly soleIn?: number | undefined;
 }

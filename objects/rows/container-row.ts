@@ -3,7 +3,10 @@ import type { ContainerListEntry } from '../accounts/account-service.ts';
 import type { Container } from '../containers/container-service.ts';
 import { JsonRow, jsonRowValue } from './json-row.ts';
 
-/** Stored among the system fields, which earlier releases preserve when they rewrite the row. */
+/**
+ * The epoch is stored among the system fields, which earlier releases preserve when they rewrite
+ * the row.
+ */
 const epochField = 'row-epoch';
 
 export function decodeContainer(account: string, row: StoredRow): Container {

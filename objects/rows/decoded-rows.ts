@@ -7,14 +7,17 @@ import { shrinkWhenIdle } from '#common';
 import type { StoredRow } from '#quorum';
 import { decodeObjectRow, type ObjectRow } from './object-row.ts';
 
-/** About 90 parts. */
+/** The metadata of about 90 parts. */
 const metaBytesMin = 4096;
 /** Four rows of 10,000 parts. Decoded, they take about six times as much. */
 const metaBytesMax = 2 * 1024 * 1024;
 const rowsMax = 16;
 
 class DecodedRows {
-  /** The last used first. A row's bytes are its key, so an entry is never stale. */
+  /**
+   * The most recently used entry comes first. A row's bytes are its key, so an entry is never
+   * stale.
+   */
   private entries: { readonly sort: string; readonly meta: Buffer; readonly row: ObjectRow }[] = [];
 
   constructor() {

@@ -55,7 +55,7 @@ export interface ObjectRow {
   readonly version?: RowVersion;
   /** In a head: the effect of its last change on other versions of the name. */
   readonly pending?: PendingChange | undefined;
-  /** In a name's top entry, the oldest first (`versions/history.ts`). */
+  /** The past changes, oldest first. Only a name's top entry has them (`versions/history.ts`). */
   readonly past?: readonly PastChange[] | undefined;
 }
 
@@ -295,7 +295,7 @@ const onlyChecksums = ['crc64nvme', 'crc32', 'crc32c', 'sha256', 'sha1'].map((al
   start: Buffer.from(`{"c":{"${algorithm}":"`),
 }));
 const onlyChecksumEnd = Buffer.from('"}}');
-/** The same for an object with blobs of its own. */
+/** The end of such a tail for an object with blobs of its own. */
 const soleChecksumEnd = Buffer.from(`"},"o":${firstLossEpoch}}`);
 const plainSum = /^[A-Za-z0-9+/=-]*$/;
 

@@ -36,7 +36,7 @@ export function objectRef(container: Container, name: string): RowRef {
   return { table: objectTable, partition: container.id, sort: name, epoch: rowEpochOf(container) };
 }
 
-/** A noncurrent version or delete marker. Those of one name sort together, newest first. */
+/** A noncurrent version or delete marker. The versions of one name sort together, newest first. */
 export function versionRef({ id }: Container, name: string, order: string): RowRef {
   return { table: versionTable, partition: id, sort: `${name}\0${order}` };
 }

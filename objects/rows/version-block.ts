@@ -9,7 +9,9 @@
 export type VersionKind = 'object' | 'marker' | 'none' | 'absence';
 
 export interface RowVersion {
-  /** 32 hex digits, smaller for newer versions. It is both the sort key and the version ID. */
+  /**
+   * 32 hex digits, smaller for newer versions. The order is both the sort key and the version ID.
+   */
   readonly order: string;
   /** Written while versioning was off or suspended: its id is `null`. */
   readonly isNull: boolean;
@@ -18,7 +20,7 @@ export interface RowVersion {
   readonly foreignId?: string | undefined;
   /** The order of the noncurrent `null` version, which may have been deleted since. */
   readonly nullAt?: string | undefined;
-  /** The version was made current again, so noncurrent ones may be newer. */
+  /** The version was made current again, so noncurrent versions may be newer. */
   readonly restored?: true;
   /** The version table also has a row for this object. */
   readonly hasCopy?: true;
@@ -30,8 +32,8 @@ export interface RowVersion {
  * A change of what is current that the times of a name's versions do not show. From `atUs` on:
  *
  * - `current`: the object with that order was current. After a rollback, newer ones may exist.
- * - `none`: no object was. The order is that of a delete marker or an absence.
- * - `expired`: none was, since the object with that order had expired.
+ * - `none`: no object was current. The order is that of a delete marker or an absence.
+ * - `expired`: no object was current, since the object with that order had expired.
  * - `gone`: an object was current that has been deleted for good.
  * - `unknown`: the changes are not known, until the given time. The rollbacks among them had ended
  *   by `rollbackEndUs`.
@@ -105,7 +107,8 @@ export function readVersionBlock(
   };
 }
 
-// Counted down from here, so that newer sorts first: 52 bits of microseconds last until 2112.
+// Times are counted down from here, so that newer versions sort first: 52 bits of microseconds last
+// until 2112.
 const timeEndUs = 2 ** 52 - 1;
 export const timeDigits = 13;
 

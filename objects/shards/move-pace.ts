@@ -10,7 +10,7 @@ export interface MovePace {
 export const paceAlone: MovePace = { limit: 1_000, atOnceMax: 128 };
 
 const atOnceMin = 16;
-/** A small page ends within a turn, after which the move rests. */
+/** A small page ends within one visit, after which the move rests. */
 const roundsPerPage = 4;
 /** Moving a row costs about two requests, so the move takes a fifth to a third of the time. */
 const rowsPerRequest = { least: 1 / 8, most: 1 / 4 };

@@ -16,7 +16,9 @@ interface Move {
 
 export const fullDevices = 'the devices are full';
 const pauseMs = 15_000;
-/** With more shard maps, the full listing is rationed, and a step reads only moving ones. */
+/**
+ * With more shard maps, the full listing is made less often, and a step reads only the moving maps.
+ */
 const listedEachStepMax = 200;
 const listedMapMs = 5;
 
@@ -77,7 +79,7 @@ export class RunningMoves {
   }
 
   /** True if more work is ready. */
-  async turn(row: ShardRow, signal: AbortSignal): Promise<boolean> {
+  async advance(row: ShardRow, signal: AbortSignal): Promise<boolean> {
     const { clock, log, mover } = this.parts;
     const move = this.moves.get(row.id);
     if (move === undefined) return false;
@@ -91,7 +93,7 @@ export class RunningMoves {
     try {
       if (row.map.move?.step === 'carry')
         move.rowsTotal ??= move.rowsMoved + (await this.rowsLeft(row));
-      return await mover.turn(row, signal);
+      return await mover.advance(row, signal);
     } catch (cause) {
       if (!isFailure(cause) || cause.code !== 'device-full') throw cause;
       const message = `Resharding of container ${row.name} is paused because ${fullDevices}. Delete data or add a disk, and it resumes by itself`;

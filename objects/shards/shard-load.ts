@@ -68,9 +68,9 @@ export class ShardLoad {
 }
 
 /**
- * A container above the limit gets a shard in a quarter of the slices: that is the rows' share of
- * a request, and fewer stores commit larger groups. If the others exceed the limit only together,
- * the busiest move out of slice 0 unsplit, which keeps their listings cheap.
+ * A container above the limit gets a shard in a quarter of the slices: a quarter is the rows' share
+ * of a request, and fewer stores commit larger groups. If the other containers exceed the limit
+ * only together, the busiest move out of slice 0 unsplit, which keeps their listings cheap.
  */
 export function planShardsByLoad(
   loads: readonly ContainerLoad[],

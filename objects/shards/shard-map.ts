@@ -27,7 +27,7 @@ export interface ShardMove {
   readonly step: RowMoveStep;
   readonly startedUs: number;
   readonly rowsMoved: number;
-  /** For each table, the last key that has moved. Undefined once all have. */
+  /** For each table, the last key that has moved. Undefined once all keys have moved. */
   readonly after: { readonly objects: string | undefined; readonly versions: string | undefined };
 }
 
@@ -39,7 +39,7 @@ export interface ShardMap {
   /** The requested shard count. */
   readonly wanted?: number;
   readonly wantedSlices?: number;
-  /** Earlier shard sets, newest last. A delayed write may still appear in one. */
+  /** Earlier shard sets, newest last. A delayed write may still appear in one of them. */
   readonly left: readonly ShardSet[];
   /** From this epoch on, the users of earlier maps were fenced before each step. */
   readonly fencedSince?: number;
@@ -157,7 +157,7 @@ export function partitionsOf(id: string, set: ShardSet): readonly string[] {
   return Array.from({ length: set.count }, (_, shard) => partitionAt(id, set, shard));
 }
 
-/** The partition key of an unsharded container. References from other rows always use it. */
+/** The partition key of an unsharded container. References from other rows always use this key. */
 export function firstPartition(id: string): string {
   return partitionAt(id, unshardedMap.now, 0);
 }

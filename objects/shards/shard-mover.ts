@@ -1,7 +1,7 @@
 /**
  * Online resharding. A requested move passes through the stored steps `detect`, `seal` and `carry`;
  * rows move in the last. Each step is a compare-and-set of the shard map, so a move resumes after a
- * crash, and users of earlier maps are fenced before it.
+ * crash, and users of earlier maps are fenced before each step.
  *
  * The process that took the last step moves the rows, and another takes over if it stalls. Two
  * concurrent movers are wasteful but correct.
@@ -41,10 +41,10 @@ export interface MoverParts {
 
 /** A move without progress for this many lifetimes of a map is taken over. */
 const patience = 2.1;
-/** How long a fence waits for writes in flight. It is safe to raise without them. */
+/** How long a fence waits for writes in flight. Raising the fence before they end is safe. */
 const drainMsMax = 5_000;
-/** How long one container's rows are moved before the next container's turn. */
-const turnMs = 200;
+/** How long one container's rows are moved before the mover goes on to the next container. */
+const visitMs = 200;
 /** How long a deletion may have been in flight when the move began. */
 const underWayUs = 3_600_000_000;
 
@@ -55,7 +55,9 @@ interface Seen {
   readonly progress: string;
   readonly progressMs: number;
   readonly isOurs: boolean;
-  /** The last change of the map had an unknown outcome, so the next map may be our own. */
+  /**
+   * The last change of the map had an unknown outcome, so the next map may be this process's own.
+   */
   readonly isUnanswered?: true;
 }
 
@@ -74,7 +76,7 @@ export class ShardMover {
     this.parts = parts;
   }
 
-  /** Drops the observations of containers that had no turn in the last round. */
+  /** Drops the observations of containers that were not visited in the last round. */
   beginRound(): void {
     this.before = this.now;
     this.now = new Map();
@@ -87,14 +89,14 @@ export class ShardMover {
     this.rowsAtPacing = this.rowsMoved;
   }
 
-  /** Keeps the observation of a container that has no turn in this round. */
+  /** Keeps the observation of a container that is not visited in this round. */
   skip(id: string): void {
     const seen = this.before.get(id);
     if (seen !== undefined) this.now.set(id, seen);
   }
 
   /** Takes the next step or moves some rows. True if more work is ready. */
-  async turn(row: ShardRow, signal: AbortSignal): Promise<boolean> {
+  async advance(row: ShardRow, signal: AbortSignal): Promise<boolean> {
     const seen = await this.observe(row);
     if (seen === undefined) return false;
     const { clock, mapLifeMs } = this.parts;
@@ -163,7 +165,7 @@ export class ShardMover {
 
   private async carry(row: ShardRow, move: ShardMove, signal: AbortSignal): Promise<boolean> {
     const { clock } = this.parts;
-    const untilMs = clock.monotonicMs() + turnMs;
+    const untilMs = clock.monotonicMs() + visitMs;
     let now = move;
     while (clock.monotonicMs() < untilMs && !signal.aborted && !isCarried(now))
       now = await this.carryPage(row, now);
@@ -262,9 +264,9 @@ function progressOf(move: ShardMove | undefined): string {
 const fromTheFirst = { objects: '', versions: '' };
 
 /**
- * Computes the next map. `versionUs` is the version time of the current one. Its readers issue only
- * later versions, whatever their clocks show, so versions alone distinguish a deletion before the
- * move from one after it.
+ * Computes the next map. `versionUs` is the version time of the current map. That map's readers
+ * issue only later versions, whatever their clocks show, so versions alone distinguish a deletion
+ * before the move from a later deletion.
  */
 export function nextStep(map: ShardMap, versionUs: number): ShardMap {
   const { move, wanted, wantedSlices, ...rest } = map;

@@ -1,6 +1,6 @@
 /**
  * Decides when to reshard, by size and by load. Busy containers are counted on a sample of writes,
- * and sharded ones periodically. Any process may run the move.
+ * and sharded containers periodically. Any process may run the move.
  */
 
 import {
@@ -133,7 +133,7 @@ export class ShardPlanner {
     for (const row of await this.moves.read(() => this.all())) {
       signal.throwIfAborted();
       await this.attempt(row, async () => {
-        isBusy = (await this.moves.turn(row, signal)) || isBusy;
+        isBusy = (await this.moves.advance(row, signal)) || isBusy;
       });
     }
     const isVisiting = await this.visitSome(signal);
@@ -141,7 +141,7 @@ export class ShardPlanner {
     return isBusy || isVisiting ? 'busy' : 'idle';
   }
 
-  /** Continues the periodic round over all sharded containers. True while it lasts. */
+  /** Continues the periodic round over all sharded containers. True while the round lasts. */
   private async visitSome(signal: AbortSignal): Promise<boolean> {
     const { clock, mover, tables } = this.parts;
     const workIndex = createWorkIndex(this.parts);
@@ -242,7 +242,7 @@ export class ShardPlanner {
     const rows = await this.countRows(container, map);
     const targetCount = targetShardCount(rows, map.now.count, rowsMax);
     if (targetCount === map.now.count) return;
-    // A shard stays in each slice that has one, or the next burst would undo the merge.
+    // A shard stays in each slice that has a shard, or the next burst would undo the merge.
     const count = evenCount(targetCount, slicesUsed(map.now));
     if (count !== map.now.count) await this.start(container, layoutOf(count, map.now.slices), map);
   }

@@ -4,8 +4,8 @@
  * that it takes effect once.
  *
  * An earlier release's mover may wait instead of fencing, so an operation that outlasts its map
- * checks the map again. If that has advanced by more than one step, a read is repeated and a write
- * reports an unknown outcome.
+ * checks the map again. If the map has advanced by more than one step, a read is repeated and a
+ * write reports an unknown outcome.
  */
 
 import { Failure, isFailure } from '#common';

@@ -27,12 +27,12 @@ export interface CloneObject {
   /** Fails `segment-changed` if the source has been written since. */
   readonly modifiedUs: number;
   readonly target: ObjectRef;
-  /** The target's system fields, which must keep those of the encryption. */
+  /** The target's system fields, which must keep the encryption fields. */
   readonly systemOf: (stored: Fields) => Fields;
   readonly conditions: WriteConditions;
 }
 
-/** Otherwise another cloud may have the row, or decide the write. */
+/** In any other container, another cloud may have the row, or decide the write. */
 export const canClone = (container: Container): boolean =>
   !isImporting(container) && regionsOf(container) === undefined;
 

@@ -71,12 +71,15 @@ const ObjectTask = Type.Object({
   /** Rises with each stored page. */
   step: count,
   cursor: TaskCursor,
-  /** Listed, and not yet counted. Stored before the first change, so that counts stay exact. */
+  /**
+   * The items that are listed and not yet counted. They are stored before the first change, so that
+   * counts stay exact.
+   */
   batch: Type.Array(TaskItem),
   total: count,
   done: count,
   left: count,
-  /** The first few of those that `left` counts. */
+  /** The first few of the objects that `left` counts. */
   problems: Type.Array(TaskProblem),
   /** Why the task has failed, or why it waits. */
   error: Type.Optional(Type.Object({ code: Type.String(), reason: Type.String() })),

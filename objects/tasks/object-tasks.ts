@@ -1,4 +1,4 @@
-/** Stores the tasks over many objects, and gives them their turns (DESIGN.md). */
+/** Stores the tasks over many objects, and schedules their pages (DESIGN.md). */
 import { hash } from 'node:crypto';
 import { Failure, messageOf, sumOf, unlessLate } from '#common';
 import type { ObjectContext } from '../context.ts';
@@ -8,7 +8,7 @@ import {
   type BucketTask,
   BucketWalker,
   type Skipped,
-  type Turn,
+  type Visit,
   type WalkerParts,
 } from '../walker/bucket-walker.ts';
 import { type CloneObject, cloneObject } from './clone-object.ts';
@@ -22,12 +22,12 @@ export type NewTask = Pick<
   readonly ageMs?: number | undefined;
 };
 
-export interface TaskTurn extends Pick<Turn, 'isOver' | 'pause'> {
+export interface TaskVisit extends Pick<Visit, 'isOver' | 'pause'> {
   clone(request: CloneObject): Promise<PutOutcome>;
 }
 
 /** Returns the task after one page of its work. */
-export type RunPage = (turn: TaskTurn, task: ObjectTask) => Promise<ObjectTask>;
+export type RunPage = (visit: TaskVisit, task: ObjectTask) => Promise<ObjectTask>;
 
 type TaskName = Pick<ObjectTask, 'account' | 'id'>;
 
@@ -38,24 +38,27 @@ const runningMax = 100;
 const endedMax = 20;
 const selectedKeptMax = 3;
 /** A page that takes longer, for a rate limit or a large copy, goes on beside the walker. */
-const turnMsMax = 1_000;
+const visitMsMax = 1_000;
 
 export class ObjectTasks {
   private readonly context: ObjectContext;
   private readonly records: Records;
   /** Undefined in a process that runs no tasks. */
   private walker: BucketWalker<ObjectTask> | undefined;
-  /** By account. One page at a time keeps two tasks from moving one object to two places. */
+  /**
+   * The late page of each account. One page at a time keeps two tasks from moving one object to two
+   * places.
+   */
   private readonly latePages = new Map<string, Promise<void>>();
   /** When each unfinished task last began a page, by name. */
-  private turnsMs = new Map<string, number>();
+  private visitedMs = new Map<string, number>();
 
   constructor(context: ObjectContext) {
     this.context = context;
     this.records = createRecords(context);
   }
 
-  readonly clone: TaskTurn['clone'] = (request) => cloneObject(this.context, request);
+  readonly clone: TaskVisit['clone'] = (request) => cloneObject(this.context, request);
 
   /** An equal request of the same user joins the task while it runs. */
   async start({ ageMs = 0, ...request }: NewTask): Promise<ObjectTask> {
@@ -77,7 +80,7 @@ export class ObjectTasks {
     return task;
   }
 
-  /** The oldest first. Without an account, those of all. */
+  /** Lists tasks, oldest first. Without an account, lists the tasks of all accounts. */
   async list(account?: string): Promise<ObjectTask[]> {
     const tasks: ObjectTask[] = [];
     for await (const { text } of this.stored(account === undefined ? '' : `${account}/`))
@@ -85,7 +88,7 @@ export class ObjectTasks {
     return tasks.sort((a, b) => a.startedUs - b.startedUs);
   }
 
-  /** The task ends with its next turn, which completes the moves that have begun. */
+  /** The task ends with its next visit, which completes the moves that have begun. */
   async stop(name: TaskName): Promise<void> {
     await this.change(nameOf(name), (task) =>
       task === undefined || hasEnded(task) ? task : { ...task, isStopping: true },
@@ -105,7 +108,7 @@ export class ObjectTasks {
       {
         name: 'object tasks',
         everyMs: 5_000,
-        visit: (turn, task) => this.visit(turn, task, runPage),
+        visit: (visit, task) => this.visit(visit, task, runPage),
         queue: {
           list: (skipped) => this.unfinished(skipped),
           read: async ({ key }) => {
@@ -126,17 +129,17 @@ export class ObjectTasks {
     return this.walker;
   }
 
-  /** For the end of the process, after the walker has stopped. */
+  /** Called at the end of the process, after the walker has stopped. */
   async settled(): Promise<void> {
     await Promise.all(this.latePages.values());
   }
 
-  private async visit(turn: Turn, task: ObjectTask, runPage: RunPage): Promise<ObjectTask> {
+  private async visit(visit: Visit, task: ObjectTask, runPage: RunPage): Promise<ObjectTask> {
     const { context, latePages } = this;
     if (latePages.has(task.account)) return task;
-    this.turnsMs.set(nameOf(task), context.clock.monotonicMs());
-    const page = runPage({ ...turn, clone: this.clone }, task);
-    const next = await unlessLate(context.clock, turnMsMax, page);
+    this.visitedMs.set(nameOf(task), context.clock.monotonicMs());
+    const page = runPage({ ...visit, clone: this.clone }, task);
+    const next = await unlessLate(context.clock, visitMsMax, page);
     if (next !== undefined) return next;
     const stored = page
       .then((late) => this.advance(task, late))
@@ -175,8 +178,8 @@ export class ObjectTasks {
   }
 
   /**
-   * Those that have waited longest come first, or a task with late pages would always take its
-   * project's only turn. Also deletes the tasks that ended long ago.
+   * The tasks that have waited longest come first, or a task with late pages would always take its
+   * project's only visit. Also deletes the tasks that ended long ago.
    */
   private async *unfinished(skipped: Skipped): AsyncIterable<BucketTask> {
     const tasks: BucketTask[] = [];
@@ -190,9 +193,9 @@ export class ObjectTasks {
       } catch (error) {
         skipped(`the object task ${key}`, error);
       }
-    const turnMsOf = ({ key }: BucketTask) => this.turnsMs.get(key) ?? -1;
-    this.turnsMs = new Map(tasks.map((task) => [task.key, turnMsOf(task)]));
-    yield* tasks.sort((a, b) => turnMsOf(a) - turnMsOf(b));
+    const visitedMsOf = ({ key }: BucketTask) => this.visitedMs.get(key) ?? -1;
+    this.visitedMs = new Map(tasks.map((task) => [task.key, visitedMsOf(task)]));
+    yield* tasks.sort((a, b) => visitedMsOf(a) - visitedMsOf(b));
   }
 
   private async *stored(prefix: string) {

@@ -11,7 +11,7 @@
  * and leaves the blobs to garbage collection.
  *
  * The blobs stay while the upload's row exists, even if the object is deleted. After that only a
- * completion in progress can still write, and `deletion-queue.ts` waits for it.
+ * completion in progress can still write, and `deletion-queue.ts` waits for that completion.
  */
 import { Buffer } from 'node:buffer';
 import { assert, isRecent, messageOf } from '#common';
@@ -82,7 +82,7 @@ export async function completeUpload(
     const isRepeat = before === 'completing';
     outcome = await writeRow(context, { ...request, allow, isRepeat }, row, Buffer.alloc(0));
   } catch (error) {
-    // This attempt cannot resolve the unknown outcome of an earlier one.
+    // This attempt cannot resolve the unknown outcome of an earlier attempt.
     if (before === 'open' && (!isSent || isRefusal(error))) await reopen(context, request, mine);
     throw error;
   }
@@ -99,7 +99,8 @@ async function findCompleted(
   upload: UploadRow | undefined,
 ): Promise<PutOutcome | undefined> {
   if (upload?.state === 'open') return undefined;
-  // For an ended upload only the response is at stake, so the search may trust the clocks.
+  // For an ended upload only the response depends on the result, so the search may trust the
+  // clocks.
   const sinceUs = upload === undefined ? startTimeUs(ref.uploadId) - clockSkewUsMax : 0;
   const row = await findObject(context, ref, sinceUs);
   if (row === undefined) return undefined;

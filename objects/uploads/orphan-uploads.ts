@@ -5,9 +5,9 @@
  * The rows name their owner by an ID that cannot be looked up, so garbage collection, which reads
  * every row, finds the missing owners. It frees the blobs after its grace period.
  *
- * Invariant: an owner's row is written before any row that names it, never moves, and its ID is
- * never reused. So an owner is deleted for good if one pass finds a row that names it, and a later
- * pass does not find the owner.
+ * Invariant: an owner's row is written before any row that names the owner, never moves, and its ID
+ * is never reused. So an owner is deleted for good if one pass finds a row that names it, and a
+ * later pass does not find the owner.
  */
 import type { OwnerRecorder, ReferringRow, RowSweep, Tables } from '#quorum';
 import { JsonRow } from '../rows/json-row.ts';

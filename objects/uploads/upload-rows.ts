@@ -15,7 +15,7 @@ export const partNumberMax = 10_000;
 
 export type UploadState = 'open' | 'completing';
 
-/** The process that is completing an upload. Two at once would write the object twice. */
+/** The process that is completing an upload. Two processes at once would write the object twice. */
 export interface Completer {
   readonly by: string;
   readonly atUs: number;

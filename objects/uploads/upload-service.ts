@@ -29,12 +29,12 @@ export interface UploadedPart {
   readonly etag: string;
   readonly modifiedUs: number;
   readonly checksums: Fields;
-  /** The upload's encryption fields. Only the result of a part's put has them. */
+  /** The upload's encryption fields. Only the result of a part's put has these fields. */
   readonly encryption?: Fields;
 }
 
 export interface PutPart extends UploadRef {
-  /** 1 to 10,000; a part put again replaces the earlier one. */
+  /** 1 to 10,000; a part put again replaces the earlier part. */
   readonly number: number;
   readonly body: Buffer | AsyncIterable<Buffer>;
   readonly length?: number;

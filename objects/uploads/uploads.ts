@@ -82,7 +82,10 @@ export function createUploads(context: ObjectContext): UploadService {
   };
 }
 
-/** An upload that is missing in a cached container may be in one that was created in its place. */
+/**
+ * An upload that is missing in a cached container may be in a container that was created in its
+ * place.
+ */
 async function inSuccessor<Ref extends UploadRef, T>(
   context: ObjectContext,
   ref: Ref,
@@ -185,7 +188,8 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
 
 async function writePart(context: ObjectContext, ref: PutPart, row: PartRow): Promise<void> {
   const at = partRef(ref.uploadId, row.part.number);
-  // The blobs have their space. Refusing their row would leave them to garbage collection.
+  // The blobs already occupy their space. Refusing their row would leave them to garbage
+  // collection.
   const frees = row.blobs.length > 0;
   const outcome = await context.tables
     .put(at, encodePart(row), { frees })
@@ -196,7 +200,7 @@ async function writePart(context: ObjectContext, ref: PutPart, row: PartRow): Pr
   const upload = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
   if (upload === undefined) {
     // The process that ended the upload may have missed this row. Garbage collection decides about
-    // the blobs, unless the container is deleted and no object can have them.
+    // the blobs, unless the container is deleted and no object can refer to them.
     await context.tables.delete(at);
     const { account, name } = ref.container;
     if ((await context.tables.get(containerRef(account, name))) === undefined)

@@ -50,7 +50,7 @@ export interface StoredItem {
   readonly blobs: readonly BodyBlob[];
   /** Absent for a part. */
   readonly info?: ObjectInfo;
-  /** For a part, those of its upload. */
+  /** For a part, the system fields of its upload. */
   readonly system: Fields;
   readonly row: StoredRow;
   readonly table: string;
@@ -67,7 +67,9 @@ export interface ItemPage {
   readonly position: ItemPosition;
 }
 
-/** Rows move from the first to the second, so this order misses no version that is replaced. */
+/**
+ * Rows move from the first table to the second, so this order misses no version that is replaced.
+ */
 const walkedTables = [objectTable, versionTable, uploadTable];
 
 export class BucketContents {
@@ -86,7 +88,7 @@ export class BucketContents {
     this.clock = clock;
   }
 
-  /** In order of their names, from `from` on. With `only`, at most the one of that name. */
+  /** Yields buckets in name order, from `from` on. With `only`, at most the bucket of that name. */
   async *buckets(
     account: string,
     { from = '', only }: { readonly from?: string | undefined; readonly only?: string | undefined },

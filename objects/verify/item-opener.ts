@@ -33,11 +33,11 @@ export interface OpenerParts {
 
 const failedKeysMax = 10_000;
 
-/** A dynamic large object has whatever segments are listed, and the walk checks each of those. */
+/** A dynamic large object has whatever segments are listed, and the walk checks each segment. */
 const isManifest = (info: ObjectInfo | undefined): boolean =>
   info?.kind === 'slo' && !isDynamic(info);
 
-/** Only the client has its key, so nothing but its stored bytes can be checked. */
+/** Only the client has the key, so only the object's stored bytes can be checked. */
 export const hasCustomerKey = ({ system }: Pick<StoredItem, 'system'>): boolean =>
   system[encryptionField] === 'SSE-C';
 
@@ -45,7 +45,9 @@ export const hasCustomerKey = ({ system }: Pick<StoredItem, 'system'>): boolean 
 export const hasDependencies = (item: StoredItem): boolean =>
   item.blobs.length > 0 || encryptionField in item.system || isManifest(item.info);
 
-/** Lives for one batch, and reads each data key once: a cached key may have lost its row. */
+/**
+ * An opener lives for one batch, and reads each data key once: a cached key may have lost its row.
+ */
 export class ItemOpener {
   private readonly parts: OpenerParts;
   private readonly context: ObjectContext;
@@ -57,7 +59,7 @@ export class ItemOpener {
     this.context = { ...context, encryption };
   }
 
-  /** Fails if a row that it needs cannot be read. */
+  /** Fails if a row that the item needs cannot be read. */
   async check(bucket: StoredBucket, item: StoredItem): Promise<Lack | undefined> {
     if (!this.parts.isForecast)
       await restoreHolder(this.context, this.parts.objects.containers, bucket, item);
@@ -130,7 +132,7 @@ export class ItemOpener {
     }
   }
 
-  /** Undefined if it was deleted, or has expired. */
+  /** Undefined if the manifest was deleted, or has expired. */
   private async findManifest({ account, name }: StoredBucket, { name: item }: StoredItem) {
     const { containers, objects } = this.parts.objects;
     try {

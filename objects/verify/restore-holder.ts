@@ -1,6 +1,7 @@
 /**
- * Lists an object again in the share rows that a loss has taken. A source that Swift may overwrite
- * does not state that it has lent its blobs, so only those rows protect them from its deletion.
+ * Lists an object again in the share rows that were lost. A source that Swift may overwrite does
+ * not state that it has lent its blobs, so only those rows protect the blobs when the source is
+ * deleted.
  */
 import { isFailure, messageOf } from '#common';
 import { BlobShares, claimOf, referencesOf } from '../blobs/blob-shares.ts';
@@ -28,14 +29,14 @@ export async function restoreHolder(
     const holder = { ...objectRef(ref.container, ref.name), claim: claimOf(row) };
     const unlisted = await shares.findUnlisted(blobs, holder);
     if (unlisted.length === 0) return;
-    // A holder leaves after its row, so one that still has its row was lost.
+    // A holder is removed only after its row, so an unlisted holder with a row was lost.
     const now = await findRow(context, ref, item.versionId);
     if (claimOf(now) !== holder.claim || !sameBlobs(now.blobs, blobs)) return;
     for (const id of unlisted) await shares.restore(id, holder);
     context.log.warn(facts, 'the share rows of an object were lost, and have been restored');
   } catch (error) {
     if (!isFailure(error)) throw error;
-    // A GET needs no share row, and the deletion queue cannot read this one either.
+    // A GET needs no share row, and the deletion queue cannot read this row either.
     if (error.kind !== 'missing')
       context.log.info({ ...facts, reason: messageOf(error) }, 'share rows cannot be checked');
   }

@@ -7,20 +7,20 @@ import { ivsOf } from '../encryption/object-encryption.ts';
 import type { ObjectInfo } from '../object-service.ts';
 
 export interface VersionCopy {
-  /** It returns what a GET returns. Otherwise an encrypted body stays encrypted. */
+  /** `read` returns what a GET returns. Otherwise an encrypted body stays encrypted. */
   readonly isDecrypted?: boolean;
   /** Fails as `corrupt` if the copy is damaged too. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
 }
 
 export interface CopyPlace<Copy = VersionCopy> {
-  /** As in "repaired from region oslo". */
+  /** The place's name, as in "repaired from region oslo". */
   readonly name: string;
   /** Fails if the place cannot tell what it has. */
   copies(): AsyncIterable<Copy>;
 }
 
-/** Lists places without asking them. It lives for one round of repairs, and may cache. */
+/** Lists places without asking them. A source lives for one round of repairs, and may cache. */
 export type CopySource = (container: Container, info: ObjectInfo) => Promise<readonly CopyPlace[]>;
 
 /** Equal for the copies of a version whose stored bytes are equal, in any region or backup. */

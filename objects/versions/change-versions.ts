@@ -3,14 +3,14 @@
  *
  * 1. Read the head, and the rows of the version table that the decision needs. Check the change
  *    against Object Lock.
- * 2. Write to the table what only this head records: its `pending`, and its entry if that becomes
- *    noncurrent.
+ * 2. Write to the table what only this head records: its `pending`, and its entry if the entry
+ *    becomes noncurrent.
  * 3. Compare-and-set the head. This is the commit point. After a conflict, start again; nothing has
  *    to be undone.
  * 4. Write the new `pending`. A head without an object then moves to the table.
  *
  * Invariant: the table holds only what a head decided, and a head is replaced only when the table
- * holds all that it records.
+ * holds all that the head records.
  */
 
 import { assert, isFailure, messageOf } from '#common';
@@ -131,7 +131,7 @@ function asRead({ head }: NameVersions, entry: Entry | VersionRow): Entry | unde
   return 'stored' in entry ? applyPendingChange(head, entry.stored) : undefined;
 }
 
-/** Completes the changes of a name that a failed request or an earlier release left. */
+/** Completes the changes of a name that a failed request or an earlier release left unfinished. */
 export async function finishChanges(context: ObjectContext, ref: ObjectRef): Promise<void> {
   await changeVersions(context, ref, async (versions, top) => {
     await deleteLeftovers(versions);

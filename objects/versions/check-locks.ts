@@ -43,10 +43,10 @@ export interface LockCheck {
   readonly override?: LockOverride | undefined;
 }
 
-/** The system fields that may change in a locked version. Every other field may not. */
+/** The system fields that may change in a locked version. No other field may change. */
 const mutableFields: ReadonlySet<string> = new Set([
   ...[tagsField, aclField, storageClassField],
-  // `weakensRetention` limits these.
+  // `weakensRetention` limits the changes of these fields.
   ...lockFields,
   // Bookkeeping that no client sees.
   ...[...stampFields, borrowedField, originField],
@@ -71,7 +71,7 @@ export function findLockViolation(
   if (before !== undefined && isLocked(before, clock))
     if (breaksLock(before, after, { clock, override })) return versionLocked(before);
   if (override === 'region' || after === undefined || !isLockedManifest(after)) return undefined;
-  // Earlier releases locked manifests.
+  // Earlier releases allowed locks on manifests.
   return before !== undefined && isLockedManifest(before) ? undefined : manifestNotLockable(after);
 }
 

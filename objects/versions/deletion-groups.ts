@@ -1,6 +1,6 @@
 /**
- * Group commit for deletions by version ID: those that wait for the same name become one change.
- * If Object Lock refuses the change, each is tried alone, and gets its own answer.
+ * Group commit for deletions by version ID: the deletions that wait for the same name become one
+ * change. If Object Lock refuses the change, each deletion is tried alone, and gets its own answer.
  */
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
@@ -21,13 +21,13 @@ interface Group {
 
 /** The head lists the deleted versions until its next change. */
 const versionsMax = 32;
-/** With fewer names in flight, a shared scan would rarely replace more than one. */
+/** With fewer names in flight, a shared scan would rarely replace more than one scan. */
 const sharingNamesMin = 4;
 
 export class DeletionGroups {
   /**
    * Invariant: a deletion joins only a group that has not begun to decide. The group's head may be
-   * older than the deletion, but `changeVersions` confirms it after the decision.
+   * older than the deletion, but `changeVersions` confirms the head after the decision.
    */
   private readonly open = new Map<string, Group>();
   private readonly scans = new SharedScans();

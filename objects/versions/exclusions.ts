@@ -1,4 +1,7 @@
-/** Names that a container excludes from versioning, as in MinIO. For them it is suspended. */
+/**
+ * Names that a container excludes from versioning, as in MinIO. For these names versioning is
+ * suspended.
+ */
 import type { Container, Versioning } from '../containers/container-service.ts';
 import { keepsLocks } from './version-lock.ts';
 import { exclusionsField, versioningOf } from './versioning.ts';
@@ -12,7 +15,10 @@ export interface VersioningExclusions {
 
 type Settings = Pick<Container, 'system'>;
 
-/** Undefined under Object Lock, which an earlier release may enable without knowing the field. */
+/**
+ * Undefined under Object Lock, which an earlier release may enable without knowing the exclusions
+ * field.
+ */
 export function exclusionsOf(container: Settings): VersioningExclusions | undefined {
   const text = container.system[exclusionsField];
   const applies = text !== undefined && versioningOf(container) === 'enabled';

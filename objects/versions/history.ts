@@ -1,7 +1,7 @@
 /**
  * What was current under a name at a given time (DESIGN.md).
  *
- * A version is current from its time until that of the next one. Every change that departs from
+ * A version is current from its time until that of the next version. Every change that departs from
  * this rule is dated in the name's top entry, by the compare-and-set that commits it.
  */
 import type { ObjectContext } from '../context.ts';
@@ -19,7 +19,7 @@ export interface History {
 }
 
 export interface PastState {
-  /** Undefined if there was none, or if it is `gone` or `unknown`. */
+  /** Undefined if there was no current object, or if the state is `gone` or `unknown`. */
   readonly object: VersionRow | undefined;
   readonly isDeleteMarker: boolean;
   readonly sinceMs: number;
@@ -53,7 +53,7 @@ const becoming = (atUs: number, entry: Entry): PastChange => {
   return restored ? [atUs, 'current', order, true] : [atUs, 'current', order];
 };
 
-/** With `skipsDeletions`, the last object that was current until then, of those that are left. */
+/** With `skipsDeletions`, returns the last remaining object that was current until then. */
 export async function currentAt(
   context: ObjectContext,
   history: History,
@@ -106,7 +106,7 @@ function recordedIn(top: VersionRow): PastChange[] {
   const { past = [], version, stored } = top;
   if (!(version.restored || version.hasCopy) || past.at(-1)?.[2] === version.order)
     return [...past];
-  // Release 0.5.0 has made it current again, at the latest when this row was written.
+  // Release 0.5.0 has made the version current again, at the latest when this row was written.
   const latestUs = Math.max(stored.version.timeUs, afterUs(past, top));
   return [...past, [createdUs(top), 'unknown', latestUs], becoming(latestUs, top)];
 }
@@ -117,7 +117,7 @@ function withExpiry(context: ObjectContext, top: VersionRow, changes: PastChange
   return [...changes, [atUs, 'expired', top.version.order]];
 }
 
-/** Later than the entry and all the changes, whatever the clock shows. */
+/** A time later than the entry and all the changes, whatever the clock shows. */
 const afterUs = (changes: readonly PastChange[], entry: Entry): number =>
   1 + Math.max(createdUs(entry), ...changes.map(([atUs]) => atUs));
 
@@ -145,7 +145,8 @@ export function pastAfter(
       ]);
   changes.sort(([one], [other]) => one - other);
   const [lastUs = Number.NEGATIVE_INFINITY, , lastOrder] = changes.at(-1) ?? [];
-  // An entry that was read from a row is not new. An absence is dated to tell it from old ones.
+  // An entry that was read from a row is not new. An absence is dated to distinguish it from the
+  // absences of earlier releases.
   const isUndated = leaves && ('stored' in next || next.version.kind === 'absence');
   if (isUndated || (lastUs >= createdUs(next) && lastOrder !== order))
     changes.push(becoming(Math.max(context.clock.latestUs(), afterUs(changes, top)), next));
@@ -157,11 +158,11 @@ const mayBeOutranked = (entry: Entry, top: Entry): boolean =>
   entry.version.order !== top.version.order &&
   createdUs(entry) > versionTimeUs(entry.version.order);
 
-/** By when the rollbacks in the unknown period had ended. 0 if it had none. */
+/** By when the rollbacks in the unknown period had ended. 0 if the period had no rollback. */
 export const forgottenRollbackEndUs = (past: readonly PastChange[]): number =>
   Math.max(0, ...past.map((change) => (change[1] === 'unknown' ? (change[3] ?? 0) : 0)));
 
-/** Replaces the oldest changes by the period on which they had a bearing. */
+/** Replaces the oldest changes by the period that they affected. */
 function bounded(changes: PastChange[]): PastChange[] {
   if (changes.length <= pastMax) return changes;
   const kept = changes.slice(1 - pastMax);

@@ -35,8 +35,9 @@ export async function insertVersion(
 }
 
 /**
- * As for a client's marker, one that hides nothing must not use up the reserve of full devices. A
- * rule's marker may arrive without its version, and the deletions that free space wait for it.
+ * As for a client's marker, a marker that hides nothing must not use up the reserve of full
+ * devices. A rule's marker may arrive without its version, and the deletions that free space wait
+ * for the marker.
  */
 function isDeletion(add: Entry | undefined, top: Entry | undefined, remove: Entry | undefined) {
   if (add?.version.kind !== 'marker') return add === undefined;

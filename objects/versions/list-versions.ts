@@ -37,7 +37,7 @@ interface Listing {
   readonly request: ListVersions;
 }
 
-/** A listing shows little of a row, so it decodes the rest only where that is needed. */
+/** A listing shows little of a row, so it decodes the rest only where needed. */
 type Listed = Pick<VersionRow, 'stored' | 'version'> | VersionRow;
 
 type Add = (row: Listed, isLatest: boolean) => void;
@@ -254,7 +254,7 @@ class NameLines {
   private readonly markUnfinished: () => void;
   private readonly after: string;
   private head: Listed | undefined;
-  /** The head, until its position among the table's rows is reached. */
+  /** Holds the head until its position among the table's rows is reached. */
   private waiting: Listed | undefined;
   private hasNull: boolean;
   private isFirst: boolean;

@@ -30,7 +30,7 @@ export class NameVersions {
   readonly readMs: number;
   /** The table was read, which may show later changes than the head does. */
   hasReadTable = false;
-  /** The change for which the head was read has lost against another one before. */
+  /** The change for which the head was read has already lost against a concurrent change. */
   hasLost = false;
   /** Set where many names are likely to scan at once. */
   scans: SharedScans | undefined;
@@ -77,7 +77,7 @@ export class NameVersions {
     return this.newestRow;
   }
 
-  /** Includes the inline body, for the head only if it was read with one. */
+  /** Includes the inline body, for the head only if it was read with its body. */
   async at(order: string): Promise<VersionRow | undefined> {
     if (this.head?.version.order === order) return await this.top();
     this.hasReadTable = true;
@@ -110,7 +110,8 @@ export class NameVersions {
   }
 
   /**
-   * All entries newest first, or those newer than an order, nearest first. Table rows have no body.
+   * All entries newest first, or the entries newer than an order, nearest first. Table rows have no
+   * body.
    */
   async *all(newerThan?: string): AsyncIterable<VersionRow> {
     const { context, ref, head } = this;
@@ -142,7 +143,7 @@ export class NameVersions {
     return versionRef(this.ref.container, this.ref.name, version.order).sort;
   }
 
-  /** The order for a new entry: newer than all others, whatever the clock shows. */
+  /** The order for a new entry: newer than all other entries, whatever the clock shows. */
   async nextOrder(): Promise<string> {
     const { clock, random } = this.context;
     const newest = await this.newest();

@@ -94,7 +94,7 @@ async function addVersion(
   return { version, deleted: replaced === undefined ? [] : [replaced], under: request };
 }
 
-/** Makes a noncurrent version current under its own id; newer ones stay where they are. */
+/** Makes a noncurrent version current under its own id; newer versions stay where they are. */
 export function restoreVersion(context: ObjectContext, request: VersionedRef): Promise<ObjectInfo> {
   return changeVersions<ObjectInfo>(context, request, async (versions) => {
     const row = await versions.find(request.versionId);

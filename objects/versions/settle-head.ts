@@ -1,7 +1,8 @@
 /**
- * A failed write on one device can take effect later. After a change of the versioning state, it
- * would replace a version that a reader has seen. So for an hour after the change, which is ample
- * for repair, the first read of a name rewrites its head. That adopts or supersedes the write.
+ * A failed write on one device can take effect later. After a change of the versioning state, that
+ * write would replace a version that a reader has seen. So for an hour after the change, which is
+ * ample for repair, the first read of a name rewrites its head. The rewrite adopts or supersedes
+ * the write.
  */
 import { isFailure } from '#common';
 import { containerLeaseMs } from '../containers/container-cache.ts';

@@ -1,7 +1,7 @@
 /**
  * One scan of the version table for names that are deleted together. A container has one such scan
- * at a time, and the names that arrive meanwhile share the next. It reads a bounded number of rows
- * and tombstones, so the names beyond its end must scan by themselves.
+ * at a time, and the names that arrive meanwhile share the next scan. A scan reads a bounded number
+ * of rows and tombstones, so the names beyond its end must scan by themselves.
  *
  * Invariant: a name joins only a scan that has not begun, so its head was read before the table.
  */
@@ -20,7 +20,7 @@ const rowsPerName = 4;
 const rowsMax = 1_000;
 
 export class SharedScans {
-  /** By container ID. */
+  /** The latest batch, by container ID. */
   private readonly latest = new Map<string, Batch>();
 
   /** All of the name's rows, or undefined if it needs a scan of its own. */
@@ -73,5 +73,5 @@ function rowsIn({ entries, more, stoppedAfter }: ListPage, name: string): Stored
   return entries.flatMap(({ row }) => (row?.sort.startsWith(prefix) ? row : []));
 }
 
-/** Sorts after the name's rows, and before those of every later name. */
+/** A key that sorts after the name's rows, and before those of every later name. */
 const endOf = (name: string): string => `${name}\x01`;

@@ -9,7 +9,7 @@ export interface VersionChange {
   readonly deleted?: readonly Entry[];
   /** A noncurrent version that gets new fields. */
   readonly revised?: { readonly before: Entry; readonly after: Entry };
-  /** A new noncurrent version, instead of `revised`. Readers see it after step 4. */
+  /** A new noncurrent version, instead of `revised`. Readers see the version after step 4. */
   readonly inserted?: Entry;
   /** In an asynchronous bucket: the change has its stamps, and its deletions are recorded. */
   readonly isStamped?: true;

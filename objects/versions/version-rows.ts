@@ -12,7 +12,7 @@ import { orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-b
 
 export interface Entry extends ObjectRow {
   readonly version: RowVersion;
-  /** The inline body, where there is one and it was read. */
+  /** The inline body, if the version has one and it was read. */
   readonly body?: Buffer | undefined;
 }
 

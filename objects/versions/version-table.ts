@@ -82,7 +82,7 @@ async function store(
       return sameVersion(observed, expected) ? (value ?? 'delete-again') : 'keep';
     };
     const { changed } = await context.tables.update(row, change, { frees });
-    // A head is replaced only after all that it decided is in the table.
+    // A head is replaced only after all that the head decided is in the table.
     if (changed || !(await versions.isUnchanged())) return;
     expected = observed;
   }

@@ -9,7 +9,7 @@ export const exclusionsField = 'versioning-exclusions';
 export const versionsLocationField = 'versions-location';
 /** The system field of a delete marker that a lifecycle rule, or an expiry, created. */
 export const byRuleField = 'by-rule';
-/** On a version from a backup: until when it may have been current, in microseconds. */
+/** On a version from a backup: until when the version may have been current, in microseconds. */
 export const currentUntilField = 'current-until';
 
 /**

@@ -1,10 +1,10 @@
 /**
  * Runs background work over buckets. A job supplies a queue of tasks, and a function for one page.
  *
- * 1. A round lists the queue, and gives each task one turn. An unfinished task stays open, and the
- *    open ones go on in turns, also during later rounds.
- * 2. A turn reads the task's stored position, opens its bucket, visits a page, and stores the next
- *    position. A page may be visited again, after a crash or by another member.
+ * 1. A round lists the queue, and gives each task one visit. An unfinished task stays open, and the
+ *    open tasks are visited round-robin, also during later rounds.
+ * 2. A visit reads the task's stored position, opens its bucket, processes a page, and stores the
+ *    next position. A page may be visited again, after a crash or by another member.
  * 3. A task that fails keeps its position. It is reported, left out of the round, and tried again.
  */
 import {
@@ -33,19 +33,22 @@ export interface BucketTask {
 export type Skipped = (what: string, error: unknown) => void;
 
 export interface TaskQueue<Position> {
-  /** It is resumed only after the turn of the task that it has yielded. */
+  /** The walker resumes the listing only after it has visited the yielded task. */
   list(skipped: Skipped): AsyncIterable<BucketTask>;
   /** Undefined if the task has ended or was cancelled. */
   read(task: BucketTask): Promise<Position | undefined>;
-  /** Undefined removes the task. It must not revive a task that was cancelled meanwhile. */
+  /** Undefined removes the task. The call must not revive a task that was cancelled meanwhile. */
   advance(task: BucketTask, from: Position, to: Position | undefined): Promise<void>;
-  /** Of the bucket that the position belongs to. A later one of the same name has another ID. */
+  /**
+   * The ID of the bucket that the position belongs to. A later bucket of the same name has another
+   * ID.
+   */
   containerIdOf(position: Position): string | undefined;
   progress(unfinished: readonly Position[]): RoundProgress;
 }
 
-export interface Turn {
-  /** With its present settings. */
+export interface Visit {
+  /** The bucket with its present settings. */
   readonly container: Container;
   /** The job stops, or the task was cancelled. A long page then ends early. */
   readonly isOver: () => boolean;
@@ -60,7 +63,7 @@ export interface BucketJob<Position>
   readonly everyMs: number;
   readonly queue: TaskQueue<Position>;
   /** Returns the next position, undefined at the end, or `position` itself to wait for a round. */
-  visit(turn: Turn, position: Position): Promise<Position | undefined>;
+  visit(visit: Visit, position: Position): Promise<Position | undefined>;
   /** Called if no bucket has the task's name. */
   onMissing?(bucket: ContainerName): Promise<void>;
 }
@@ -81,16 +84,19 @@ interface Trouble<Position> {
   readonly position: Position | undefined;
 }
 
-/** A step takes further tasks of the round until one of these is reached. */
+/** A step takes further tasks of the round until one of these limits is reached. */
 const stepTasksMax = 100;
 const stepMsMax = 200;
 const openMax = 1_000;
 const troublesMax = 1_000;
 const retryMs = 15_000;
 const interruptMsMax = 10_000;
-/** These pause a job in `status`, and do not make the cloud unhealthy. */
+/** These codes pause a job in `status`, and do not make the cloud unhealthy. */
 const waitingCodes = new Set(['no-headroom', 'code-unavailable']);
-/** A project can cause these: by its quota, its versioning, or its backlog of notifications. */
+/**
+ * A project can cause these failures: by its quota, its versioning, or its backlog of
+ * notifications.
+ */
 const projectCodes = new Set(['quota-exceeded', 'restore-refused', 's3-slow-down']);
 
 export class BucketWalker<Position> implements BackgroundWork {
@@ -99,9 +105,9 @@ export class BucketWalker<Position> implements BackgroundWork {
   readonly dependsOnProject?: boolean;
   private readonly parts: WalkerParts;
   private readonly bucketJob: BucketJob<Position>;
-  /** By key. The first has the next turn. */
+  /** The unfinished tasks by key. The first task is visited next. */
   private readonly open = new Map<string, { task: BucketTask; position: Position }>();
-  /** By bucket, so that its other tasks are not tried in vain. */
+  /** Failures by bucket, so that the bucket's other tasks are not tried in vain. */
   private readonly troubles = new Map<string, Trouble<Position>>();
   private listing: AsyncIterator<BucketTask> | Iterator<BucketTask> | undefined;
   /** The listing has only the tasks that failed. */
@@ -109,7 +115,7 @@ export class BucketWalker<Position> implements BackgroundWork {
   private round = 0;
   private dueMs = 0;
   private retryAtMs = 0;
-  private turn: { key: string; isInterrupted: boolean; ended: Promise<void> } | undefined;
+  private current: { key: string; isInterrupted: boolean; ended: Promise<void> } | undefined;
   private running: WakeableJob | undefined;
 
   constructor(parts: WalkerParts, job: BucketJob<Position>) {
@@ -134,12 +140,12 @@ export class BucketWalker<Position> implements BackgroundWork {
     this.running?.wake();
   }
 
-  /** For a task that was cancelled: ends its turn, and waits until that has stored its outcome. */
+  /** Ends the visit to a cancelled task, and waits until the visit has stored its outcome. */
   async interrupt(key: string): Promise<void> {
-    const { turn } = this;
-    if (turn?.key === key) {
-      turn.isInterrupted = true;
-      await unlessLate(this.parts.clock, interruptMsMax, turn.ended);
+    const { current: visit } = this;
+    if (visit?.key === key) {
+      visit.isInterrupted = true;
+      await unlessLate(this.parts.clock, interruptMsMax, visit.ended);
     }
     this.wake();
   }
@@ -163,7 +169,7 @@ export class BucketWalker<Position> implements BackgroundWork {
     const [first] = this.open.values();
     if (first !== undefined) {
       this.sendToBack(first.task.bucket.account);
-      await this.takeTurn(first.task, signal);
+      await this.visitTask(first.task, signal);
     }
     const untilMs = clock.monotonicMs() + stepMsMax;
     for (let count = 0; count < stepTasksMax && this.open.size < openMax; count++) {
@@ -171,13 +177,13 @@ export class BucketWalker<Position> implements BackgroundWork {
       if (task === undefined) break;
       const trouble = this.troubles.get(nameOf(task));
       const hasFailed = !this.isRetry && trouble?.task && trouble.round === this.round;
-      if (!hasFailed && !this.open.has(task.key)) await this.takeTurn(task, signal);
+      if (!hasFailed && !this.open.has(task.key)) await this.visitTask(task, signal);
       if (signal.aborted || clock.monotonicMs() >= untilMs) break;
     }
     return this.listing !== undefined || this.open.size > 0 || this.dueMs === 0 ? 'busy' : 'idle';
   }
 
-  /** Projects take turns, however many tasks each has. */
+  /** Fair queuing: each project gets an equal share of visits, however many tasks it has. */
   private sendToBack(account: string): void {
     for (const [key, entry] of [...this.open])
       if (entry.task.bucket.account === account && this.open.delete(key)) this.open.set(key, entry);
@@ -221,21 +227,21 @@ export class BucketWalker<Position> implements BackgroundWork {
     return undefined;
   }
 
-  private async takeTurn(task: BucketTask, signal: AbortSignal): Promise<void> {
+  private async visitTask(task: BucketTask, signal: AbortSignal): Promise<void> {
     const { queue } = this.bucketJob;
     const name = nameOf(task);
     const ended = Promise.withResolvers<void>();
-    const turn = { key: task.key, isInterrupted: false, ended: ended.promise };
+    const visit = { key: task.key, isInterrupted: false, ended: ended.promise };
     const pauses: unknown[] = [];
     let position: Position | undefined;
-    this.turn = turn;
+    this.current = visit;
     this.open.delete(task.key);
     try {
       const from = await queue.read(task);
       position = from;
       if (from !== undefined) {
-        position = await this.visit(task, from, {
-          isOver: () => signal.aborted || turn.isInterrupted,
+        position = await this.visitBucket(task, from, {
+          isOver: () => signal.aborted || visit.isInterrupted,
           skipped: (what, error) => this.report(name, { what, error }),
           pause: (error) => pauses.push(error),
         });
@@ -251,15 +257,19 @@ export class BucketWalker<Position> implements BackgroundWork {
       if (signal.aborted) throw error;
       this.report(name, { what: `bucket ${task.bucket.name}`, error, task, position });
     } finally {
-      this.turn = undefined;
+      this.current = undefined;
       ended.resolve();
     }
   }
 
-  private async visit({ bucket }: BucketTask, position: Position, turn: Omit<Turn, 'container'>) {
+  private async visitBucket(
+    { bucket }: BucketTask,
+    position: Position,
+    visit: Omit<Visit, 'container'>,
+  ) {
     const { bucketJob: job } = this;
     const { containers } = this.parts.objects;
-    // The settings that gave the bucket its task may be newer than the cached ones.
+    // The settings that gave the bucket its task may be newer than the cached settings.
     containers.forget(bucket.account, bucket.name);
     const container = await containers.open(bucket.account, bucket.name).catch(async (error) => {
       if (!isFailure(error, 'missing')) throw error;
@@ -268,10 +278,12 @@ export class BucketWalker<Position> implements BackgroundWork {
     });
     const id = job.queue.containerIdOf(position) ?? container?.id;
     if (container === undefined || container.id !== id) return undefined;
-    return await job.visit({ ...turn, container }, position);
+    return await job.visit({ ...visit, container }, position);
   }
 
-  /** Of what a round skips in one bucket, the first counts. A repeated error is logged once. */
+  /**
+   * Only the first thing that a round skips in a bucket is kept. A repeated error is logged once.
+   */
   private report(name: string, { what, error: cause, task, position }: Report<Position>): void {
     const { troubles, round } = this;
     const before = troubles.get(name);

@@ -7,7 +7,7 @@ import type { DiskClass } from '#ring';
 import type { DeviceService } from '#wire';
 import { type BlobLayout, disksForLength } from '../blobs/layout-disks.ts';
 
-/** Those that take the data of a class: all of them, unless the ring uses it. */
+/** The devices that take the data of a class: all devices, unless the ring uses that class. */
 export type Devices = (disks: DiskClass) => readonly Pick<DeviceService, 'status'>[];
 
 const headroomShare = 1 / 64;
@@ -48,7 +48,7 @@ export class Headroom {
     });
   }
 
-  /** Devices may share a file system, so the whole copy must fit on the fullest one. */
+  /** Devices may share a file system, so the whole copy must fit on the fullest device. */
   private async measure(disks: DiskClass): Promise<number> {
     const asked = this.devices(disks).map((one) =>
       unlessLate(this.clock, answerMsMax, one.status()),

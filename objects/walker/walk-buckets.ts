@@ -14,7 +14,7 @@ import {
   BucketWalker,
   type Skipped,
   type TaskQueue,
-  type Turn,
+  type Visit,
   type WalkerParts,
 } from './bucket-walker.ts';
 
@@ -22,11 +22,11 @@ import {
 export type Marker = readonly string[];
 
 export interface RecurringJob extends Omit<BucketJob<unknown>, 'queue' | 'visit'> {
-  /** In a fixed order. */
+  /** Yields the buckets in a fixed order. */
   buckets(after: ContainerName | undefined, skipped: Skipped): AsyncIterable<ContainerName>;
   /** Returns the next marker, or undefined after the last page. */
-  visitPage(turn: Turn, marker: Marker): Promise<Marker | undefined>;
-  /** For the progress, in which buckets count equally, and large ones by page. */
+  visitPage(visit: Visit, marker: Marker): Promise<Marker | undefined>;
+  /** Estimates the progress. Buckets count equally, and a large bucket advances by page. */
   readonly estimate?: { buckets(): Promise<number>; pages(container: Container): Promise<number> };
 }
 
@@ -47,7 +47,7 @@ const RoundPosition = Type.Object({
   /** The round resumes with this bucket, after `buckets` others. */
   place: Type.Object({ account: Type.String(), name: Type.String() }),
   buckets: Type.Optional(Type.Number()),
-  /** Lifecycle of release 0.5.0 and earlier ones has the bucket's position here. */
+  /** Lifecycle of release 0.5.0 and earlier has the bucket's position here. */
   phase: Type.Optional(Type.String()),
   marker: Type.Optional(Type.Array(Type.String())),
 });
@@ -59,11 +59,11 @@ export function walkBuckets(parts: RecurringParts, job: RecurringJob): Recurring
   return new BucketWalker(parts, {
     ...job,
     queue: recurringQueue(parts, job),
-    visit: async (turn, { marker, pages, pagesTotal }) => {
-      const next = await job.visitPage(turn, marker);
+    visit: async (visit, { marker, pages, pagesTotal }) => {
+      const next = await job.visitPage(visit, marker);
       if (next === undefined) return undefined;
-      const total = pagesTotal ?? (await job.estimate?.pages(turn.container));
-      const position = { containerId: turn.container.id, marker: [...next], pages: pages + 1 };
+      const total = pagesTotal ?? (await job.estimate?.pages(visit.container));
+      const position = { containerId: visit.container.id, marker: [...next], pages: pages + 1 };
       return total === undefined ? position : { ...position, pagesTotal: total };
     },
   });

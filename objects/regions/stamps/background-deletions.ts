@@ -1,7 +1,7 @@
 /**
- * Deletions by lifecycle rules and by expiry in an asynchronous bucket. Each ranks directly after
- * the state that it judged, so any client's write that it has not seen outranks it
- * (replicator/regions/buckets/DESIGN.md).
+ * Deletions by lifecycle rules and by expiry in an asynchronous bucket. Each deletion ranks
+ * directly after the state that it judged, so any client's write that the deletion has not seen
+ * outranks it (replicator/regions/buckets/DESIGN.md).
  */
 import { randomHex } from '#common';
 import { checkDeletion } from '../../conditions.ts';
@@ -24,14 +24,17 @@ import { stampNow, writableRegions } from './local-writes.ts';
 import { lastUpdateWhileCurrentUs } from './revisions.ts';
 import { justAfterRevision, stampOf, withStamp } from './stamp.ts';
 
-/** An expired object counts as absent, so the expirer's condition protects any live one. */
+/** An expired object counts as absent, so the expirer's condition protects any live object. */
 const isExpiry = ({ conditions, leaves }: DeleteOptions): boolean =>
   leaves === 'nothing' && conditions?.ifNoneMatch?.includes('*') === true;
 
 export const isBackground = (options: DeleteOptions): boolean =>
   options.onlyIf !== undefined || isExpiry(options);
 
-/** For a bucket that keeps versions. Without a version ID, it hides the current version. */
+/**
+ * Deletes in a bucket that keeps versions. Without a version ID, the deletion hides the current
+ * version.
+ */
 export function deleteInBackground(
   context: ObjectContext,
   target: ObjectRef & CurrentContainer,
@@ -110,8 +113,9 @@ async function needsMarker(
 }
 
 /**
- * A marker that is newer than the judged version and older than any other. It has an ID of its own
- * even while versioning is suspended, because a `null` marker would compete with clients' writes.
+ * A marker that is newer than the judged version and older than any other version. It has an ID of
+ * its own even while versioning is suspended, because a `null` marker would compete with clients'
+ * writes.
  */
 function marker({ context, ref }: NameVersions, judged: Entry): Entry {
   const distance = BigInt(`0x${randomHex(context.random, 4)}`) + 1n;

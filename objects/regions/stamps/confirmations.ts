@@ -1,6 +1,6 @@
 /**
  * Versions that every copy of a bucket was shown to have with the same stamp. Any update that comes
- * later has seen that stamp, so it outranks a deletion that ranks directly after it.
+ * later has seen that stamp, so the update outranks a deletion that ranks directly after the stamp.
  */
 import { isFailure } from '#common';
 import { objectFailure } from '../../failures.ts';

@@ -202,8 +202,8 @@ export async function stampChange(
 }
 
 /**
- * Making a version current again counts as an update, so that it outranks a rule that still takes
- * it for noncurrent. As in any bucket, the version has lost its expiry time.
+ * Making a version current again counts as an update, which outranks a rule that still considers
+ * the version noncurrent. As in any bucket, the version has lost its expiry time.
  */
 function stampUncovered({ context, ref }: NameVersions, entry: Entry): Entry {
   const before = withActiveExpiry(entry);
@@ -237,7 +237,7 @@ export function stampRevision(
 /**
  * An ordinary container may get copies later, and its region may then be rolled back to before this
  * update. A comparison would miss the update if it left the stamp, or the modification time that
- * stands in for one, as it was.
+ * stands in for a stamp, unchanged.
  */
 const keepsImpliedStamp = ({ before, after }: Update): boolean =>
   before.modifiedUs === after.modifiedUs &&

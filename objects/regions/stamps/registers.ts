@@ -15,7 +15,7 @@ export interface Register {
   read(info: ObjectInfo): string;
   /** Absent for the metadata, which a merge takes with the rest of the row. */
   write?(info: ObjectInfo, value: string): ObjectInfo;
-  /** Resolves concurrent changes. Without it, the later one wins. */
+  /** Resolves concurrent changes. If absent, the later change wins. */
   stricter?(values: readonly string[]): string;
 }
 

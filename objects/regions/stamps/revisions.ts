@@ -3,8 +3,8 @@
  * (replicator/regions/buckets/DESIGN.md).
  *
  * A register with a `stricter` rule is a multi-value register: it keeps each author's last change,
- * and the value of those that no later change has seen. Other registers keep the latest change.
- * Both merges are commutative and idempotent, and associative up to `authorsMax`.
+ * and the value of the changes that no later change has seen. Other registers keep the latest
+ * change. Both merges are commutative and idempotent, and associative up to `authorsMax`.
  *
  * Invariant: rows of one write with equal stamps have equal registers. A merge that differs from
  * the row with the higher stamp therefore gets a new stamp.
@@ -27,7 +27,9 @@ import {
 const Change = Type.Object({
   by: Type.String(),
   us: Type.Number(),
-  /** Null if it is the row's value. Absent once a later change has seen this one. */
+  /**
+   * Null if the change's value is the row's value. Absent once a later change has seen this change.
+   */
   value: Type.Optional(Type.Union([Type.String(), Type.Null()])),
   /** The last update that replaced any change of this author. */
   replacedUs: Type.Optional(Type.Number()),
@@ -44,10 +46,13 @@ const StoredRevisions = Type.Object({
 type Revisions = Omit<Static<typeof StoredRevisions>, 'of'>;
 
 export interface Update {
-  /** As stored. */
+  /** The object as stored before the update. */
   readonly before: ObjectInfo;
   readonly after: ObjectInfo;
-  /** Both with their metadata in plaintext, if it is stored encrypted. */
+  /**
+   * The object before and after the update, both with the metadata in plaintext, if it is stored
+   * encrypted.
+   */
   readonly decrypted?: { readonly before: ObjectInfo; readonly after: ObjectInfo };
   /** System fields that count as changed even if they keep their value. */
   readonly sets?: readonly string[] | undefined;
@@ -55,9 +60,11 @@ export interface Update {
 }
 
 export interface Reviser {
-  /** Of the copy that takes the update. */
+  /** The tag of the copy that takes the update. */
   readonly tag: string;
-  /** A change replaces all earlier ones of its author, so an author must never forget any. */
+  /**
+   * A change replaces all earlier changes of its author, so an author must never forget a change.
+   */
   readonly author: string;
 }
 

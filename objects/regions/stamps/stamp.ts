@@ -8,16 +8,16 @@ import type { ObjectInfo } from '../../object-service.ts';
 import { orderOf } from '../../rows/version-block.ts';
 
 export interface Stamp {
-  /** Later than the stamp of the replaced write, however wrong the clocks are. */
+  /** Always later than the stamp of the replaced write, however wrong the clocks are. */
   readonly timeUs: number;
   /** The tag of the copy that took the write. Empty if the bucket had no copies then. */
   readonly origin: string;
-  /** Counts lock changes, which only the home makes. */
+  /** Counts lock changes, which only the home region makes. */
   readonly locks: number;
   /** The last update of the object's fields, or merge of updates (`revisions.ts`). */
   readonly revisedUs: number;
   readonly reviser: string;
-  /** For each other origin, the time of its last write that this one follows. See `writtenUs`. */
+  /** For each other origin, the time of its last write that this write follows. See `writtenUs`. */
   readonly seen: Readonly<Record<string, number>>;
   /** For a conditional write from another copy: its tag, `:` and a random ID. */
   readonly proposal: string;
@@ -27,9 +27,9 @@ export interface Stamp {
 export const stampField = 'stamp';
 /** Stands in for the stamp of a proposed object until the home has written it. */
 export const proposalField = 'proposal';
-/** Which updates changed which registers. Only an updated object has it. */
+/** Which updates changed which registers. Only an updated object has this field. */
 export const revisionsField = 'revisions';
-/** See `dormant-expiry.ts`. It is not sent to other regions. */
+/** See `dormant-expiry.ts`. The field is not sent to other regions. */
 export const dormantExpiryField = 'dormant-delete-at';
 /** The system fields that mean nothing in a copy of the object. */
 export const stampFields: readonly string[] = [stampField, revisionsField, dormantExpiryField];
@@ -92,10 +92,10 @@ export function withStamp(info: ObjectInfo, stamp: Stamp): ObjectInfo {
 
 export const compareText = (a: string, b: string): number => Number(a > b) - Number(a < b);
 
-/** The origin's clock at the write. `seen` has it if the stamp's time had to be higher. */
+/** The origin's clock at the write. `seen` has that time if the stamp's time had to be higher. */
 export const writtenUs = ({ seen, origin, timeUs }: Stamp): number => seen[origin] ?? timeUs;
 
-/** 0 when both are of the same write, and so of the same bytes. */
+/** 0 when both stamps belong to the same write, and so to the same bytes. */
 export const compareWrites = (a: Stamp, b: Stamp): number =>
   a.timeUs - b.timeUs || compareText(a.origin, b.origin) || writtenUs(a) - writtenUs(b);
 
@@ -116,13 +116,18 @@ export function nextStamp(replaced: Stamp | undefined, origin: string, leastUs: 
   return { ...justAfter(replaced, origin), timeUs: Math.max(leastUs, replaced.timeUs + 2) };
 }
 
-/** For a deletion that was decided on one particular object: it wins over no later write. */
+/**
+ * The stamp of a deletion that was decided on one particular object. It wins over no later write.
+ */
 export function justAfter(replaced: Stamp, origin: string): Stamp {
   const { [origin]: _, ...seen } = { ...replaced.seen, [replaced.origin]: replaced.timeUs };
   return { ...blank, origin, seen, timeUs: replaced.timeUs + 1 };
 }
 
-/** For a background deletion: it wins over no later write, and over no later update of this one. */
+/**
+ * The stamp of a background deletion. It wins over no later write, and over no later update of the
+ * judged write.
+ */
 export const justAfterRevision = (judged: Stamp): Stamp => ({
   ...judged,
   revisedUs: judged.revisedUs + 1,

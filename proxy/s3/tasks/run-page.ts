@@ -1,6 +1,6 @@
 /** One turn of a task: it checks a batch, works through the stored one, or lists the next. */
 import { inParallel, isFailure } from '#common';
-import type { ObjectTask, TaskItem, TaskProblem, TaskTurn } from '#objects';
+import type { ObjectTask, TaskItem, TaskProblem, TaskVisit } from '#objects';
 import { deleteBucket } from '../operations/bucket/delete-bucket.ts';
 import { renderedError } from '../reply/render-error.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -17,9 +17,13 @@ const pageMsMax = 400;
 const problemsMax = 10;
 
 export const taskWork = (parts: TaskParts) =>
-  parts.objects.tasks.work(parts.objects, (turn, task) => runPage(parts, turn, task));
+  parts.objects.tasks.work(parts.objects, (visit, task) => runPage(parts, visit, task));
 
-async function runPage(parts: TaskParts, turn: TaskTurn, stored: ObjectTask): Promise<ObjectTask> {
+async function runPage(
+  parts: TaskParts,
+  visit: TaskVisit,
+  stored: ObjectTask,
+): Promise<ObjectTask> {
   const { error: _, ...task } = stored;
   // Only a move can leave an object in two places.
   const mayHaveBegun = task.action === 'move' && task.batch.length > 0;
@@ -31,15 +35,15 @@ async function runPage(parts: TaskParts, turn: TaskTurn, stored: ObjectTask): Pr
     const { objects } = parts;
     const source = await openBucket(parts, task.account, task);
     const destination = await openBucket(parts, task.account, task.target ?? task);
-    const page = { task, source, destination, send, objects, clone: turn.clone };
+    const page = { task, source, destination, send, objects, clone: visit.clone };
     if (own === undefined) {
-      const next = await workOff({ ...page, task: { ...task, isStopping: true } }, parts, turn);
+      const next = await workOff({ ...page, task: { ...task, isStopping: true } }, parts, visit);
       return next.state === 'stopped' ? withoutRequester(next) : next;
     }
     if (task.state === 'checking') return await check(page);
-    return task.batch.length === 0 ? await listNext(page) : await workOff(page, parts, turn);
+    return task.batch.length === 0 ? await listNext(page) : await workOff(page, parts, visit);
   } catch (error) {
-    if (isPassing(error)) return waiting(turn, task, error);
+    if (isPassing(error)) return waiting(visit, task, error);
     const { code, message } = renderedError(error);
     return failed(task, code, message);
   }
@@ -82,7 +86,11 @@ async function listNext(page: TaskPage): Promise<ObjectTask> {
   return { ...task, state: 'done' };
 }
 
-async function workOff(page: TaskPage, { clock }: TaskParts, turn: TaskTurn): Promise<ObjectTask> {
+async function workOff(
+  page: TaskPage,
+  { clock }: TaskParts,
+  visit: TaskVisit,
+): Promise<ObjectTask> {
   const { task } = page;
   const act = task.target === undefined ? deleteItem : relocateItem;
   const untilMs = clock.monotonicMs() + pageMsMax;
@@ -92,7 +100,7 @@ async function workOff(page: TaskPage, { clock }: TaskParts, turn: TaskTurn): Pr
   let { done } = task;
   await inParallel(task.batch, itemsInFlightMax, async (item) => {
     const isLate = open.size < task.batch.length && clock.monotonicMs() > untilMs;
-    if (errors.length > 0 || isLate || turn.isOver()) return;
+    if (errors.length > 0 || isLate || visit.isOver()) return;
     try {
       const outcome = await act(page, item);
       if (outcome === 'done') done += 1;
@@ -107,18 +115,18 @@ async function workOff(page: TaskPage, { clock }: TaskParts, turn: TaskTurn): Pr
   const next = { ...withProblems(task, problems), done, batch: [...open] };
   if (task.isStopping && open.size === 0) return { ...next, state: 'stopped' };
   const isStuck = errors.length > 0 && open.size === task.batch.length;
-  return isStuck ? waiting(turn, next, errors[0]) : next;
+  return isStuck ? waiting(visit, next, errors[0]) : next;
 }
 
 /** What a client would retry. An unexpected exception also waits, and the walker reports it. */
 const isPassing = (error: unknown): boolean =>
   !isFailure(error) || error.kind === 'bug' || renderedError(error).status === 503;
 
-function waiting(turn: TaskTurn, task: ObjectTask, error: unknown): ObjectTask {
+function waiting(visit: TaskVisit, task: ObjectTask, error: unknown): ObjectTask {
   const { code, message: reason } = renderedError(error);
   // A project's rate limit is no fault of the cloud.
   const isLimit = isFailure(error) && error.code === 'too-many-waiting';
-  turn.pause(isLimit ? new S3Failure('SlowDown', { cause: error }) : error);
+  visit.pause(isLimit ? new S3Failure('SlowDown', { cause: error }) : error);
   return { ...task, error: { code, reason } };
 }
 

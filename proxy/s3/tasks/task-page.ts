@@ -6,12 +6,12 @@ import type {
   ObjectService,
   ObjectTask,
   TaskItem,
-  TaskTurn,
+  TaskVisit,
 } from '#objects';
 import { aclField, lockFields, publicEtag, tagsField } from '#objects';
 import type { Send } from './task-requests.ts';
 
-export interface TaskPage extends Pick<TaskTurn, 'clone'> {
+export interface TaskPage extends Pick<TaskVisit, 'clone'> {
   readonly task: ObjectTask;
   readonly send: Send;
   readonly source: Container;

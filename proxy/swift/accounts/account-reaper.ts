@@ -14,8 +14,8 @@ import {
   type Marker,
   type ObjectSummary,
   type RecurringWalker,
-  type Turn,
   type VersionSummary,
+  type Visit,
   versioningOf,
   walkBuckets,
 } from '#objects';
@@ -71,7 +71,7 @@ export function reaperWork(
           skipped(`account ${note.key}`, error);
         }
     },
-    visitPage: (turn, marker) => emptyPage(reaping, turn, marker),
+    visitPage: (visit, marker) => emptyPage(reaping, visit, marker),
   });
 }
 
@@ -112,11 +112,11 @@ async function cancel({ objects, log }: Reaping, account: string, mark: string):
 /** The marker has the account's mark, `kept` once a version stays, and the last entry. */
 async function emptyPage(
   reaping: Reaping,
-  turn: Turn,
+  visit: Visit,
   marker: Marker,
 ): Promise<Marker | undefined> {
   const { accounts, containers } = reaping.objects;
-  const { container } = turn;
+  const { container } = visit;
   const mark = (await accounts.get(container.account)).system[deletedField];
   if (mark === undefined || isInFuture(reaping.clock, Number(mark))) return undefined;
   const [, state = '', nameMarker = '', versionMarker = ''] = marker[0] === mark ? marker : [];
@@ -129,8 +129,8 @@ async function emptyPage(
     const entries: Entry[] = page.entries.flatMap((entry) =>
       entry.name === undefined ? [] : [entry],
     );
-    isKept = !(await deleteAll(reaping, turn, { entries, mark })) || state === 'kept';
-    if (turn.isOver()) return marker;
+    isKept = !(await deleteAll(reaping, visit, { entries, mark })) || state === 'kept';
+    if (visit.isOver()) return marker;
     const last = entries.at(-1);
     const after = last ? [last.name, 'position' in last ? last.position : ''] : marker.slice(2);
     if (page.more) return [mark, isKept ? 'kept' : '', ...after];
@@ -146,7 +146,7 @@ type Entry = ObjectSummary | VersionSummary;
 /** False if a version stays, because it is locked or was written after the deletion. */
 async function deleteAll(
   { objects: { objects, versions }, clock }: Reaping,
-  { container, isOver }: Turn,
+  { container, isOver }: Visit,
   { entries, mark }: { readonly entries: readonly Entry[]; readonly mark: string },
 ): Promise<boolean> {
   const deletedUs = Number(mark);
