@@ -29,7 +29,7 @@ export type { VolumeCopy } from './volumes/verify/repair-segments.ts';
 export { VolumeContents } from './volumes/verify/volume-contents.ts';
 export { createVolumes, type Volumes, VolumesOfGateway } from './volumes/volumes.ts';
 
-/** Only cluster members need it. */
+/** Only cluster members need the routing code. */
 export const loadRouting = () => import('./routing/index.ts');
 export type { LostWrites } from './engine/engine.ts';
 export { volumeTable } from './engine/head/head.ts';

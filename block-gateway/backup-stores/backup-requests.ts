@@ -52,7 +52,9 @@ export async function requestS3(
   }
 }
 
-/** The response to a HEAD has no body, so its refusal takes the cause from that of a GET. */
+/**
+ * The response to a HEAD has no body, so its refusal takes the cause from the response to a GET.
+ */
 const sendExplained: typeof sendS3 = async (target, request, limit) => {
   const response = await sendS3(target, request, limit);
   if (request.method !== 'HEAD' || ![400, 401, 403].includes(response.status)) return response;

@@ -1,10 +1,10 @@
-/** Turns the pages of a listing into the direct children of a folder. */
+/** Converts the pages of a listing into the direct children of a folder. */
 import { Failure } from '#common';
 import type { BackupEntry } from '../volumes/backups/backup-types.ts';
 
 const entriesMax = 200_000;
 
-/** The pages have whole names. They may also have those in subfolders. */
+/** The pages have whole names. They may also list the files in subfolders. */
 export async function entriesOf(
   folder: string,
   pages: AsyncIterable<readonly BackupEntry[]> | Iterable<readonly BackupEntry[]>,

@@ -14,11 +14,14 @@ export interface TargetTraits {
 export const isBucketMissing = async ({ send }: S3Store): Promise<boolean> =>
   (await send('HEAD', '')).status === 404;
 
-/** Writes and deletes an empty file. It fails if the key may not, but not if the target is full. */
+/**
+ * Writes and deletes an empty file. Fails if the key may not do that, but not if the target is
+ * full.
+ */
 export async function probeTarget(store: S3Store, random: Random): Promise<TargetTraits> {
   const name = `probe-${randomHex(random, 8)}`;
   const remove = (query = '') => store.send('DELETE', objectPath(store.root + name) + query);
-  // The deletion comes first, so that a key which may only add files leaves none.
+  // The deletion comes first, so that a key which may only add files leaves no file.
   await store.delete(name).catch((cause: unknown) => {
     if (!isDenied(cause)) throw cause;
     const message = `The access key may not delete at the backup target (AccessDenied), so no backup could be pruned. Allow s3:DeleteObject. Against an intruder, enable versioning there instead, and deny s3:DeleteObjectVersion`;

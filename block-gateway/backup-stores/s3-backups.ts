@@ -33,10 +33,10 @@ export interface S3Store extends BackupStore {
 interface S3Place {
   readonly target: S3Endpoint;
   readonly bucket: string;
-  /** All names are relative to it. It is empty or ends in a slash. */
+  /** All names are relative to this prefix, which is empty or ends in a slash. */
   readonly root?: string;
   readonly signal?: AbortSignal | undefined;
-  /** While it is closed, the store can only be read. */
+  /** While this gate is closed, the store can only be read. */
   readonly outgoing?: OutgoingGate | undefined;
 }
 
@@ -130,7 +130,7 @@ const isConnectionReset = (error: unknown): boolean =>
   error.cause instanceof Error &&
   ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'].includes(Reflect.get(error.cause, 'code'));
 
-/** Names come from records that may have been imported: none may lead out of its bucket. */
+/** Names come from records that may have been imported: no name may lead out of its bucket. */
 export function objectPath(name: string): string {
   const parts = name.split('/');
   if (parts.some((part) => part === '' || part === '.' || part === '..')) throw badBackupName(name);

@@ -16,7 +16,10 @@ export interface Version {
 
 const rememberedMax = 10_000;
 
-/** It has what the last write or deletion up to that time left, and refuses all changes. */
+/**
+ * The returned store has what the last write or deletion up to that time left, and refuses all
+ * changes.
+ */
 export function storeAsOf(store: S3Store, asOfMs: number): S3Store {
   const known = new LRUCache<string, string>({ max: rememberedMax });
   async function* pages(range: ListingRange) {
@@ -63,7 +66,7 @@ export function storeAsOf(store: S3Store, asOfMs: number): S3Store {
   };
 }
 
-/** By name, and for each name the newest first. */
+/** Sorted by name, and within a name newest first. */
 export async function* versionPages(
   { root, send }: S3Store,
   { prefix, delimiter, startAfter }: ListingRange,

@@ -92,7 +92,7 @@ export class Closer {
     await this.end(closed());
   }
 
-  /** It never falls back to the journal, which only the main thread can recover from. */
+  /** A handover never falls back to the journal, which only the main thread can recover from. */
   private async handOverOnce(): Promise<void> {
     const { context, volumeId, queue } = this.parts;
     await this.stop();

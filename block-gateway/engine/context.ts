@@ -38,7 +38,7 @@ export interface EngineContext {
   readonly sharedSegments: SharedSegments;
   readonly keys: KeyStore;
   readonly compress: Compress;
-  /** The limit on a volume's map. Volumes below 1 TiB have that of one TiB. */
+  /** The limit on a volume's map. Volumes below 1 TiB have the limit of one TiB. */
   readonly extentsPerTib: number;
   /** This gateway's name in head rows. */
   readonly gateway: string;

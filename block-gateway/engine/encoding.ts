@@ -31,7 +31,10 @@ export function volumeIdText(bytes: Buffer): string {
   return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }
 
-/** The version is read before the checksum, so it may be damaged, and another replica is tried. */
+/**
+ * The version is read before the checksum, so the version may be damaged, and another replica is
+ * tried.
+ */
 export function unknownVersion(
   what: string,
   version: number,

@@ -37,7 +37,7 @@ export interface EngineOptions {
   readonly disk: Disk;
   /** Private to this gateway. */
   readonly folder: string;
-  /** Shared memory. Without it, unflushed writes are lost when the process dies. */
+  /** Shared memory. If absent, unflushed writes are lost when the process dies. */
   readonly memory?: KeptMemory | undefined;
   readonly clock: Clock;
   readonly settings: BlockGatewaySettings;
@@ -68,9 +68,9 @@ export interface Engine {
   open(volumeId: string, mayOpen?: OpenGuard, continuation?: Continuation): Promise<Volume>;
   /** The number of threads that the process's memory limits can be divided among. */
   readonly threadsMax: number;
-  /** Whether shared memory has room for all buffers, so that no thread can run out of it. */
+  /** Whether shared memory has room for all buffers, so that no thread can run out. */
   fitsSharedMemory(): boolean;
-  /** Limits the buffers and the cache to this share of those limits. */
+  /** Limits the buffers and the cache to this share of the process's limits. */
   resize(share: number): void;
   /** Close the volumes first. */
   close(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
- *   1. Long writes seal their segment. The round waits for its upload, and for all earlier ones.
+ *   1. Long writes seal their segment. The round waits for its upload, and for all earlier uploads.
  *   2. Each later segment appends its new data to its journal as one batch, on a quorum.
  *   3. The requests that were waiting when the round started are completed.
  * If the journal cannot be written, the round seals the open segment and waits for its upload.
@@ -130,7 +130,7 @@ export class Flusher implements SegmentListener {
     return complete;
   }
 
-  /** Waits for all segments up to this one. False as soon as a full cluster rejects any. */
+  /** Waits for all segments up to this segment. False as soon as a full cluster rejects any. */
   private uploaded({ segment }: PendingSegment): Promise<boolean> {
     return new Promise((resolve, reject) => {
       this.giveUp = () => resolve(false);
@@ -220,7 +220,7 @@ export class Flusher implements SegmentListener {
     this.releaseLog(pending);
   }
 
-  /** Releases the segment's journal once it is stored. */
+  /** Releases the segment's journal once the segment is stored. */
   private releaseLog(pending: PendingSegment): void {
     if (pending.segment.durable && !pending.logging) this.deleteBatches(pending);
   }
@@ -233,7 +233,7 @@ export class Flusher implements SegmentListener {
     const { number, blobId } = pending.segment;
     context.blobs.fenced.trim(blobId, count).catch((error: unknown) => {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      // The segment is stored, so its journal is unused. Recovery or deletion removes it.
+      // The segment is stored, so its journal is unused. Recovery or deletion removes the journal.
       context.log.warn(
         { err: error, volumeId, number },
         'could not delete replicated write-log batches',

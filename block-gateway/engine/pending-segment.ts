@@ -41,23 +41,30 @@ export class PendingSegment {
   /** The value of the last timestamp entry. */
   notedMs = 0;
   usedBytes: number;
-  /** The writes that did not begin where the previous one ended. */
+  /** The writes that did not begin where the previous write ended. */
   jumps = 0;
-  /** Where its first write began, and its last one ended. */
+  /** Where the segment's first write began, and its last write ended. */
   firstSector: number | undefined;
   nextSector: number | undefined;
-  /** False if its moved data was only put in order, and is as likely to be read as any other. */
+  /**
+   * False if the segment's moved data was only put in order, and is as likely to be read as any
+   * other data.
+   */
   mayBeCold = true;
   /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
   coldBlocks: readonly boolean[] = [];
-  /** A FLUSH has sealed it early, and waits for its upload (`segments/short-segments.ts`). */
+  /**
+   * A FLUSH has sealed the segment early, and waits for its upload (`segments/short-segments.ts`).
+   */
   isShort = false;
   /** The number of later segments in the same write group. */
   together = 0;
   logBatches = 0;
   loggedEntries = 0;
   loggedBytes = 0;
-  /** A batch failed. Later ones would follow a gap, so only the upload makes it durable. */
+  /**
+   * A batch failed. Later batches would follow a gap, so only the upload makes the segment durable.
+   */
   isLogBroken = false;
   /** A batch is being written, so the journal must not be deleted. */
   logging = false;
@@ -67,9 +74,9 @@ export class PendingSegment {
   mayBeRead = false;
   /** The volume is closed. The last upload to finish returns the buffer to the pool. */
   abandoned = false;
-  /** A checkpoint has replaced it before it was stored. */
+  /** A checkpoint has replaced the segment before it was stored. */
   isDropped = false;
-  /** A full cluster has rejected it. */
+  /** A full cluster has rejected the segment. */
   isRefused = false;
   /** Set while a write is being received into the memory after `usedBytes`. */
   onRevoked: (() => void) | undefined;
@@ -130,7 +137,7 @@ export class PendingSegment {
     segment.dataBytes = usedBytes;
   }
 
-  /** Whether it holds sequential or long writes. */
+  /** Whether the segment holds sequential or long writes. */
   get isInOrder(): boolean {
     return this.jumps * cacheBlockBytes <= this.usedBytes;
   }
@@ -139,7 +146,9 @@ export class PendingSegment {
     return this.usedBytes - this.loggedBytes > this.capacityBytes / 2;
   }
 
-  /** Whether a FLUSH waits for its upload. Journaled data is sent again with its segment. */
+  /**
+   * Whether a FLUSH waits for the segment's upload. Journaled data is sent again with its segment.
+   */
   get skipsJournal(): boolean {
     return this.isShort || this.isMostlyUnlogged;
   }

@@ -44,7 +44,7 @@ type Direction = 'read' | 'write';
 /** A tenant's own limit can make a request wait for years. A timer beyond 24 days fires at once. */
 const sleepMsMax = 3_600_000;
 
-/** A request needs only some tokens, so that one larger than the burst does not starve. */
+/** A request needs only some tokens, so that a request larger than the burst does not starve. */
 const tokensMin = 1e-6;
 
 /** A request waits until all buckets that apply to it have tokens. */

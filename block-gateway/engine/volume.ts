@@ -44,7 +44,7 @@ import { Writer } from './writer.ts';
 
 export class Volume {
   readonly id: string;
-  /** The pins that were ending, or drafts, when it was opened. */
+  /** The pins that were ending, or drafts, when the volume was opened. */
   readonly leftPins: readonly Pin[];
   readonly epoch: number;
   private readonly headWriter: HeadWriter;
@@ -110,7 +110,7 @@ export class Volume {
       sizeBytes: head.sizeBytes,
       bytesMax: context.settings.bootSetBytes,
       learnMs: isContinued ? 0 : context.settings.bootLearnMs,
-      turn: (work) => context.boots.within(work),
+      exclusive: (work) => context.boots.within(work),
       read: (offset, length, target) => this.reader.read(offset, length, target, 0, 'all'),
     });
     context.sharedSegments.opened(this.id, epoch);
@@ -219,7 +219,7 @@ export class Volume {
     if (this.backlog.isPending) await this.backlog.stored();
     for (let done = 0; done < length; done += this.pieceBytes) {
       const piece = Math.min(this.pieceBytes, length - done);
-      await this.pace.turn(piece);
+      await this.pace.admit(piece);
       await this.whenBufferFree(
         () => this.writer.writeNow(offset + done, source, from + done, piece),
         signal,
@@ -239,7 +239,7 @@ export class Volume {
     this.check(start, sectorBytes);
     const sector = Buffer.alloc(sectorBytes);
     if (this.backlog.isPending) await this.backlog.stored();
-    await this.pace.turn(sectorBytes);
+    await this.pace.admit(sectorBytes);
     for (let isDone = false; !isDone;) {
       await this.reader.read(start, sectorBytes, sector, 0, 'all');
       await this.whenBufferFree(() => {
@@ -406,7 +406,7 @@ export class Volume {
 
   /**
    * Uploads all segments, checkpoints the map and clears the holder. If neither the cluster nor the
-   * journal accepts the data, it fails and the volume stays open.
+   * journal accepts the data, the call fails and the volume stays open.
    */
   close(): Promise<void> {
     return this.closer.close();

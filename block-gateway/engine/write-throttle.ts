@@ -1,7 +1,7 @@
 /**
- * A write throttle like that of ZFS. As buffers fill, each write is delayed a little, which avoids
- * long stalls. At 80 % full, writes run at the upload rate. A cleaner that is behind delays them in
- * the same way.
+ * A write throttle like the throttle of ZFS. As buffers fill, each write is delayed a little, which
+ * avoids long stalls. At 80 % full, writes run at the upload rate. A cleaner that is behind delays
+ * writes in the same way.
  */
 import type { Clock } from '#common';
 import type { BufferPool } from './segments/buffers.ts';
@@ -37,7 +37,7 @@ export class WriteThrottle {
   }
 
   /** Resolves when the write may proceed. */
-  async turn(bytes: number): Promise<void> {
+  async admit(bytes: number): Promise<void> {
     if (this.take(bytes)) return;
     const nowMs = this.clock.monotonicMs();
     const waitMs = this.nextMs - nowMs;

@@ -32,7 +32,7 @@ export class Writer {
   /** The guest's writes, and the part of them that overwrote data in memory. */
   writtenBytes = 0;
   absorbedBytes = 0;
-  /** The data that its trims have unmapped. */
+  /** The data that the guest's trims have unmapped. */
   trimmedBytes = 0;
 
   constructor(options: WriterOptions) {
@@ -134,7 +134,7 @@ export class Writer {
     if (open !== undefined) this.noteTime(open, false);
   }
 
-  /** Overwrites data that is still only in memory, in segment `oldest` and later ones. */
+  /** Overwrites data that is still only in memory, in segment `oldest` and later segments. */
   private overwrite(bytes: Overwrite, oldest: number): void {
     const { queue } = this.options;
     // Invariant: with retention every write has its own entry, so any time can be recovered.
@@ -159,7 +159,7 @@ export class Writer {
     return draft;
   }
 
-  /** Adds a timestamp entry unless the last one is less than `instantMs` old. */
+  /** Adds a timestamp entry unless the last timestamp is less than `instantMs` old. */
   private noteTime(open: PendingSegment, isGuests: boolean): void {
     const { clock, settings } = this.options.context;
     const nowMs = Math.floor(clock.latestUs() / 1000);

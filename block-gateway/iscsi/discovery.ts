@@ -39,7 +39,7 @@ export class TextExchange {
     this.connection.respond(header, [part]);
   }
 
-  /** A target's address is the one that the initiator connected to. */
+  /** A target's address is the address that the initiator connected to. */
   private textFor(request: Pdu, targets: readonly string[]): Buffer {
     const address = ['TargetAddress', `${this.connection.portal},${portalGroupTag}`] as const;
     const pairs = [...parseKeys(request.data)].flatMap(

@@ -92,7 +92,7 @@ export class Iscsi {
     this.hasTargets ||= attachments.length > 0;
   }
 
-  /** Call it just before the NBD server's `close`, which ends the targets' channels. */
+  /** Call this just before the NBD server's `close`, which ends the targets' channels. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.portal?.close();
@@ -109,7 +109,7 @@ export class Iscsi {
     await this.rows.add(source);
   }
 
-  /** The selected targets whose attachments exist. The rows of the others are deleted. */
+  /** The selected targets whose attachments exist. The rows of the other targets are deleted. */
   private async present(select: (key: string) => boolean): Promise<TargetSource[]> {
     const sources: (TargetSource | undefined)[] = [];
     for (const key of (await this.rows.list()).filter(select))

@@ -1,7 +1,8 @@
 /**
  * Fences an abandoned session. A login with a new ISID may be a reconnection or a further path, and
  * only the target's older sessions can show which:
- *   1. A login challenges them with a ping, and they start no command until they have answered it.
+ *   1. A login challenges those sessions with a ping, and they start no command until they have
+ *      answered it.
  *   2. A session that answers no ping is closed, and its waiting commands are dropped.
  *   3. The new session starts no command before the changes that had started at its login are done.
  */
@@ -18,7 +19,7 @@ export class Liveness {
   private readonly connection: Connection;
   private readonly clock: Clock;
   private earlierChanges: Promise<void> | undefined;
-  /** It ends with the answer to the ping `tag`, or to a later one. Tags increase. */
+  /** A probation ends with the answer to the ping `tag`, or to a later ping. Tags increase. */
   private probation: (PromiseWithResolvers<void> & { readonly tag: number }) | undefined;
   private lastTag = 0;
   /** The tags of the periodic pings that have no answer yet. */

@@ -33,7 +33,7 @@ export interface LoginParts {
 
 /** A login that lacks only its last response. */
 export interface Admission {
-  /** Discovery has none. */
+  /** A discovery session has no source. */
   readonly source: TargetSource | undefined;
   /** The name that all paths of a host share. */
   readonly initiator: string;

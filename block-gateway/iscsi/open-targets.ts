@@ -30,14 +30,17 @@ interface OpenTarget {
   readonly hungUp: Set<string>;
 }
 
-/** A set of this size stays as it is, so its channel ends with a hang-up. */
+/** `hungUp` no longer changes at this size, so its channel ends with a hang-up. */
 const hungUpMax = 1024;
 
 export class OpenTargets {
   private readonly parts: OpenTargetsParts;
-  /** By `TargetSource.key`. */
+  /** The open targets, by `TargetSource.key`. */
   private readonly open = new Map<string, OpenTarget>();
-  /** By serial number for the targets that may write a volume together, and otherwise by key. */
+  /**
+   * The units, by serial number for the targets that may write a volume together, and otherwise by
+   * key.
+   */
   private readonly units = new Map<string, LogicalUnit>();
   private readonly locks = new KeyedLocks();
   private readonly shares: Shares;

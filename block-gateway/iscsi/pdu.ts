@@ -58,7 +58,7 @@ export const taskTagOf = ({ header }: Pdu): number => header.readUInt32BE(field.
 export const transferTagOf = ({ header }: Pdu): number => header.readUInt32BE(field.transferTag);
 export const paddingOf = (bytes: number): number => -bytes & 3;
 
-/** In the peripheral or the flat addressing method. -1 for any other. */
+/** The LUN in the peripheral or the flat addressing method, and -1 for any other method. */
 export function lunOf({ header }: Pdu): number {
   const first = header.readUInt16BE(field.lun);
   return first < 0x8000 && header.readUIntBE(field.lun + 2, 6) === 0 ? first & 0x3fff : -1;

@@ -1,4 +1,7 @@
-/** The listener that initiators connect to, and the limits on those that have not logged in. */
+/**
+ * The listener that initiators connect to, and the limits on the initiators that have not logged
+ * in.
+ */
 import { createServer } from 'node:net';
 import { type Clock, Failure, type Logger, type Net } from '#common';
 import { Connection } from './connection.ts';
@@ -18,7 +21,7 @@ export interface PortalParts extends LoginParts, OpenTargetsParts {
 const connectionsMax = 2048;
 /** At the limit the oldest login ends, so that idle connections cannot lock initiators out. */
 export const loginsMax = 256;
-/** For a login, and for a whole discovery session. */
+/** The time limit of a login, and of a whole discovery session. */
 export const loginMsMax = 30_000;
 
 export class Portal {

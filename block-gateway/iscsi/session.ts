@@ -43,7 +43,9 @@ const tasksMax = 4 * commandWindow;
 export class Session implements Initiator {
   readonly nexus: string;
   readonly liveness: Liveness;
-  /** The unit attentions that it has yet to report. Reservations are lost between sessions. */
+  /**
+   * The unit attentions that the session has yet to report. Reservations are lost between sessions.
+   */
   readonly attentions = new Set<Sense>([sense.powerOn]);
   hasLoggedOut = false;
   private readonly parts: SessionParts;
@@ -52,7 +54,7 @@ export class Session implements Initiator {
   private readonly tasks = new Map<number, Task>();
   /** The work for each task and for each management request, until it has ended. */
   private readonly serving = new Set<Promise<void>>();
-  /** The work in the volume, also that of aborted tasks. */
+  /** The work in the volume, including the work of aborted tasks. */
   private readonly running = new Set<Promise<unknown>>();
   private readonly dataBytes = new Gate({
     name: 'iSCSI data',
@@ -118,8 +120,8 @@ export class Session implements Initiator {
     }
     this.tasks.set(task.tag, task);
     this.parts.connection.outstanding = this.tasks.size;
-    const turn = task.isOrdered ? Promise.all(this.serving) : this.ordered;
-    const served = this.track(this.serve(task, turn));
+    const predecessors = task.isOrdered ? Promise.all(this.serving) : this.ordered;
+    const served = this.track(this.serve(task, predecessors));
     if (!task.isOrdered) return;
     this.ordered = served;
     void served.then(() => {
@@ -137,20 +139,20 @@ export class Session implements Initiator {
     return tracked;
   }
 
-  private async serve(task: Task, turn: Promise<unknown> | undefined): Promise<void> {
+  private async serve(task: Task, predecessors: Promise<unknown> | undefined): Promise<void> {
     const { device, unit } = this.parts;
     const { request, offeredBytes } = task;
     const entered: Gate[] = [];
     let bytes = 0;
     unit.tasks++;
     try {
-      if (turn !== undefined) await turn;
+      if (predecessors !== undefined) await predecessors;
       if (task.isEnded) return;
       const cdb = request.header.subarray(field.cdb);
       const context = { cdb, offeredBytes, device, unit, initiator: this };
       const command = planCommand(context, lunOf(request));
       bytes = (command.inBytes ?? 0) + (command.outBytes ?? 0);
-      // The session's own limit keeps one slow initiator from taking all of the unit's.
+      // The session's own limit keeps one slow initiator from taking all of the unit's limit.
       for (const gate of [this.dataBytes, unit.dataBytes]) {
         if (!gate.tryEnter(bytes)) await gate.enter(bytes);
         entered.push(gate);
@@ -181,7 +183,7 @@ export class Session implements Initiator {
     else await task.succeedWith(data);
   }
 
-  /** Resolves when none of its commands can change the volume any more. */
+  /** Resolves when none of the session's commands can change the volume any more. */
   private async abortAll(): Promise<void> {
     for (const task of this.tasks.values()) task.end();
     await Promise.allSettled(this.running);

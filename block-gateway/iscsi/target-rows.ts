@@ -1,6 +1,6 @@
 /**
  * The cluster's iSCSI targets, one row each (docs/formats/iscsi-target.md). Everything else about a
- * target is derived from its attachment, so every gateway serves the same one.
+ * target is derived from its attachment, so every gateway serves the same target.
  */
 import { hash } from 'node:crypto';
 import { isFailure } from '#common';
@@ -13,14 +13,14 @@ import type { AttachmentCredentials, VolumeInfo } from '../volumes/service.ts';
 export interface TargetSource {
   /** `VOLUME.ATTACHMENT`. */
   readonly key: string;
-  /** Tells the attachment from an earlier one with the same ID. */
+  /** Distinguishes the attachment from an earlier attachment with the same ID. */
   readonly createdUs: number;
   readonly exportName: string;
   readonly password: string;
   readonly serial: string;
   readonly sizeBytes: number;
   readonly readOnly: boolean;
-  /** Its attachment is multiattach. */
+  /** The target's attachment is multiattach. */
   readonly isShared: boolean;
 }
 
@@ -33,7 +33,7 @@ interface Volumes {
 }
 
 const format = 'pileus-iscsi-target';
-/** Not a table of its own, which would stop the garbage collection of release 0.3. */
+/** Targets have no table of their own, which would stop the garbage collection of release 0.3. */
 const place = { table: attachmentTable, partition: 'iscsi' };
 const rowsMax = 1000;
 /** Exporting may use the devices' reserve, like attaching. */
@@ -94,7 +94,7 @@ export class TargetRows {
     if (source !== undefined) await this.add(source);
   }
 
-  /** Deletes a row that has outlived its attachment, but not that of a concurrent new export. */
+  /** Deletes a row that has outlived its attachment, but not the row of a concurrent new export. */
   async find(key: string): Promise<TargetSource | undefined> {
     const row = await this.tables.get(refOf(key));
     if (row === undefined) return undefined;

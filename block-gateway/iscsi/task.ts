@@ -37,9 +37,9 @@ interface Burst extends PromiseWithResolvers<void> {
 export class Task {
   readonly tag: number;
   readonly request: Pdu;
-  /** It has its status, or was aborted. */
+  /** The task has its status, or was aborted. */
   isEnded = false;
-  /** Set once it has started. From then on it cannot be withdrawn from the volume. */
+  /** Set once the task has started. From then on the task cannot be withdrawn from the volume. */
   running: Promise<unknown> | undefined;
   private readonly connection: Connection;
   private readonly limits: Limits;

@@ -113,7 +113,7 @@ export class VolumeChannel implements BlockDevice {
     await this.request({ type: command.flush });
   }
 
-  /** A connection's first write fences the earlier ones, even if it is empty. */
+  /** A connection's first write fences the earlier connections, even if the write is empty. */
   async claim(): Promise<void> {
     if (!this.hasWritten) await this.write(0, []);
   }

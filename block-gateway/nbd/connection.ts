@@ -114,7 +114,7 @@ export class Connection implements MovableConnection {
     }
   }
 
-  /** Completes the requests in flight, starts no new ones, and disconnects. */
+  /** Completes the requests in flight, starts no new requests, and disconnects. */
   leave(): void {
     this.terms?.attachment.noteEnd?.('interrupted');
     if (this.transmission === undefined) this.destroy();
@@ -185,7 +185,7 @@ export class Connection implements MovableConnection {
     addMetered(this.options.counts, counts);
   }
 
-  /** TLS cannot change threads, so this one copies between the stream and a socket that can. */
+  /** TLS cannot change threads, so this thread copies between the stream and a socket that can. */
   private relayToPair(): number {
     const [near, far] = socketPair();
     const relay = socketOn(near);

@@ -10,7 +10,7 @@ export interface StatusRun {
 
 /** Device memory into which a write is received. Its content has no effect before `commit`. */
 export interface Reservation {
-  /** Their total length is the write's. They contain old data of any volume. */
+  /** The views' total length is the write's length. They contain old data of any volume. */
   readonly views: readonly Buffer[];
   /** Applies the write and ends the reservation. False, with no effect, if it would wait. */
   commit(): boolean;
@@ -52,13 +52,13 @@ export interface NbdClient {
   readonly subject?: string;
   /** Set on a compute host's socket, which may open only the disks of that host's guests. */
   readonly host?: string;
-  /** It runs on another machine than the gateway that it connected to. */
+  /** The client runs on another machine than the gateway that it connected to. */
   readonly remote?: boolean;
-  /** Its IP address. */
+  /** The client's IP address. */
   readonly address?: string | undefined;
-  /** It offers to keep its unflushed changes, and to resend them on its next connection. */
+  /** The client offers to keep its unflushed changes, and to resend them on its next connection. */
   readonly canResend?: boolean;
-  /** The gateway that relays it. */
+  /** The gateway that relays the client. */
   readonly via?: string;
 }
 
@@ -68,7 +68,7 @@ export type NbdOrigin = Pick<NbdClient, 'local' | 'host' | 'remote' | 'address'>
 export interface NbdExportInfo {
   readonly sizeBytes: number;
   readonly readOnly: boolean;
-  /** Its content never changes, so every connection reads the same. */
+  /** The export's content never changes, so every connection reads the same data. */
   readonly isImmutable?: boolean | undefined;
   /** Meta contexts beside `base:allocation`. */
   readonly contexts: readonly string[];
@@ -86,7 +86,7 @@ export interface NbdAttachment extends Pick<NbdExportInfo, 'isImmutable'> {
   isWriteThrough?(): boolean;
   /** The block status of a range in a negotiated context, in at most `runsMax` runs. */
   status(context: string, offset: number, length: number, runsMax: number): readonly StatusRun[];
-  /** The client has sent DISC, or the server is stopping. It may follow `release`. */
+  /** The client has sent DISC, or the server is stopping. This call may follow `release`. */
   readonly noteEnd?: ((how: 'closed' | 'interrupted') => void) | undefined;
   /** Called once, when the connection ends. Cancels its queued requests. */
   release(): void;
@@ -95,7 +95,7 @@ export interface NbdAttachment extends Pick<NbdExportInfo, 'isImmutable'> {
 /** A connection between two requests, on its way to another thread, which must close it. */
 export interface DetachedSocket {
   readonly descriptor: number;
-  /** Input that has been read from it, but not consumed. */
+  /** Input that has been read from the socket, but not consumed. */
   readonly unread: Buffer;
 }
 
@@ -107,13 +107,19 @@ export interface TransmissionTerms extends Pick<ExportRequest, 'structured' | 'c
 export interface MovableConnection {
   /** Starts to serve requests, or continues after `park`. */
   transmit(): void;
-  /** Starts no more requests. Resolves when all have their replies, or the connection has ended. */
+  /**
+   * Starts no more requests. Resolves when all started requests have their replies, or the
+   * connection has ended.
+   */
   park(): Promise<void>;
   /** Whether `park` waits only for the client, to finish a request or to read its replies. */
   readonly isStalled: boolean;
-  /** Only while it serves no request. If it returns undefined, destroy the connection. */
+  /**
+   * Call only while the connection serves no request. If the call returns undefined, destroy the
+   * connection.
+   */
   detach(): DetachedSocket | undefined;
-  /** A connection on the returned socket. Its end also ends this one. */
+  /** A connection on the returned socket. Its end also ends this connection. */
   continueOn(socket: DetachedSocket): MovableConnection;
   /** Adds the counts of an `IoMeter` in another thread to the metrics. */
   count(counts: readonly number[]): void;

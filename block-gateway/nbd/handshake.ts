@@ -215,7 +215,7 @@ async function infoOrGo(
     return done;
   } catch (error) {
     if (!isFailure(error) || error.kind === 'bug') throw error;
-    // A forbidden export must look like a missing one. Any other reason is shown to the user.
+    // A forbidden export must look like a missing export. Any other reason is shown to the user.
     const reason = error.kind === 'missing' ? '' : error.sentence;
     send(reply(code, refusalOf(error), Buffer.from(reason)));
     return undefined;
@@ -378,7 +378,10 @@ interface ExportDetails {
   readonly structured: boolean;
 }
 
-/** A client with several connections resends a stalled write on another, which no fence stops. */
+/**
+ * A client with several connections resends a stalled write on another connection, which no fence
+ * stops.
+ */
 const offersMultiConn = (
   { multiConnWrites }: HandshakeOptions,
   { readOnly, isImmutable }: Pick<NbdExportInfo, 'readOnly' | 'isImmutable'>,

@@ -1,6 +1,6 @@
 /**
  * Counts one volume's NBD requests, and keeps a day of the counts in memory. It has no timer: the
- * first request after an interval files that interval. Requests that arrive together are timed
+ * first request after an interval records that interval. Requests that arrive together are timed
  * together, so the clock is read twice for each receive, and twice for each request that waits.
  */
 import type { Clock } from '#common';

@@ -36,7 +36,8 @@ export interface NbdStreamEvents {
 
 /**
  * A failover waits until the dead host's connection has ended. Clients with a pre-shared key are
- * links and QEMU, which reconnect. Others keep TCP's long timeouts, since `nbd-client` does not.
+ * links and QEMU, which reconnect. Other clients keep TCP's long timeouts, since `nbd-client` does
+ * not reconnect.
  */
 const keyedSilenceSeconds = 30;
 

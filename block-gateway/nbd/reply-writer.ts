@@ -1,6 +1,6 @@
 /**
  * Batches a connection's replies into one write per event loop iteration. All connections share the
- * buffers, so a reply's memory is given out with canaries, and is not sent while one is left.
+ * buffers, so a reply's memory is given out with canaries, and is not sent while a canary is left.
  */
 
 import { nextTick } from 'node:process';
@@ -45,14 +45,14 @@ export class IoBuffers {
     return this.spares.pop() ?? Buffer.allocUnsafeSlow(bufferBytes);
   }
 
-  /** Exactly `bytes` long. Only sizes near that of a spare take one. */
+  /** Exactly `bytes` long. Only a size near that of a spare buffer uses a spare. */
   takeExactly(bytes: number): Buffer {
     if (bytes <= bufferBytes / 2 || bytes > bufferBytes)
       return lendForeign(this.others.lend(this.others.take(bytes), 0, bytes));
     return this.take().subarray(0, bytes);
   }
 
-  /** Takes any view of a buffer: the part that was used. It must not be used afterwards. */
+  /** Takes any view of a buffer: the part that was used. The buffer must not be used afterwards. */
   giveBack(buffer: Buffer): void {
     if (buffer.buffer.byteLength !== bufferBytes) giveBack(buffer);
     else if (this.spares.length < sparesMax) {
@@ -136,7 +136,7 @@ export class ReplyWriter {
     this.commit(32);
   }
 
-  /** The reply for one context. `done` marks the last. */
+  /** The reply for one context. `done` marks the last context. */
   blockStatus(
     cookie: Cookie,
     status: { readonly id: number; readonly runs: readonly StatusRun[]; readonly done: boolean },
@@ -204,7 +204,10 @@ export class ReplyWriter {
   }
 }
 
-/** It fails one request. An assertion would let that request stop all volumes of the gateway. */
+/**
+ * This check fails only one request. An assertion would let that request stop all volumes of the
+ * gateway.
+ */
 function checkFilled(buffer: Buffer, from: number, until: number): void {
   if (!hasCanaries(buffer, from, until)) return;
   const message = 'A volume read left a part of its reply unwritten. Report this as a bug';

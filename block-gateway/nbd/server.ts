@@ -25,7 +25,7 @@ export interface NbdServerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics?: Metrics | undefined;
-  /** Without it STARTTLS is refused. */
+  /** If absent, STARTTLS is refused. */
   readonly tls?: NbdTls;
 }
 

@@ -1,4 +1,6 @@
-/** Limits each export's share of the NBD connections, so that one cannot starve the others. */
+/**
+ * Limits each export's share of the NBD connections, so that one export cannot starve the others.
+ */
 import { Failure, Shares } from '#common';
 import type { NbdExports } from './exports.ts';
 

@@ -63,7 +63,7 @@ export class Transmission {
   private isClosed = false;
   /** Set from `park` to `unpark`. */
   private parked: PromiseWithResolvers<void> | undefined;
-  /** The last request was a long write, so the next one probably is too. */
+  /** The last request was a long write, so the next request probably is too. */
   isBulk = false;
 
   constructor(options: TransmissionOptions) {
@@ -105,7 +105,7 @@ export class Transmission {
     return true;
   }
 
-  /** Starts no more requests. `ended` is called once those in flight are done. */
+  /** Starts no more requests. `ended` is called once the requests in flight are done. */
   leave(): void {
     this.leaving = true;
     // Input is still read and discarded, to detect the client's disconnect.

@@ -38,7 +38,9 @@ export class MemberWriters implements WriterPolicy {
     }
   }
 
-  /** Admits a client, with its unflushed writes, from before this machine became a member. */
+  /**
+   * Admits a client, with its unflushed writes, that connected before this machine became a member.
+   */
   adopt(writer: NbdWriter): void {
     const { volume } = writer;
     if (volume.failed !== undefined) return;

@@ -22,7 +22,7 @@ import { MemberWriters } from './member-writers.ts';
 import { openRelay } from './nbd-relay.ts';
 import { Takeovers } from './takeovers.ts';
 
-/** Volume listings call every gateway, and must not wait long for one that is down. */
+/** Volume listings call every gateway, and must not wait long for a gateway that is down. */
 const connectedMsMax = 1_000;
 
 export class PeerRouter implements Router {
@@ -131,7 +131,7 @@ export class PeerRouter implements Router {
       try {
         return await call(this.peers.callsOf(gateway));
       } catch (error) {
-        // It is down or stopping.
+        // The other gateway is down or stopping.
         if (!isFailure(error) || error.kind === 'bug') throw error;
         return undefined;
       }

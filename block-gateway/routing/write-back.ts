@@ -1,6 +1,6 @@
 /**
- * Write-back for a local guest that is its volume's only writer. Its unflushed writes die with it,
- * but must not be lost to a takeover while it runs.
+ * Write-back for a local guest that is its volume's only writer. Its unflushed writes may end with
+ * the guest, but must not be lost to a takeover while the guest runs.
  *
  * Invariant: while the guest has an acknowledged, unflushed write, the head row names its
  * credential, and other gateways do not take the volume over.

@@ -15,7 +15,9 @@ export interface WorkerSetup {
 }
 
 export interface OpenRequest {
-  /** Names this stay of the volume in the worker, so that a late call cannot reach the next. */
+  /**
+   * Names this stay of the volume in the worker, so that a late call cannot reach the next stay.
+   */
   readonly instance: number;
   readonly head: Pick<VolumeHead, 'id' | 'createdUs' | 'epoch'>;
   readonly slice: number;
@@ -49,9 +51,9 @@ export interface VolumeReport {
 export interface ConnectionReport {
   readonly id: number;
   readonly hasEnded: boolean;
-  /** Its client has sent DISC. */
+  /** The connection's client has sent DISC. */
   readonly isClosed: boolean;
-  /** The totals of its `IoMeter`. */
+  /** The totals of the volume's `IoMeter`. */
   readonly counts: readonly number[];
 }
 
@@ -79,7 +81,7 @@ export interface WorkerCalls {
   open(request: OpenRequest): Promise<VolumeReport>;
   /** Undefined if the volume has left this worker. */
   call(call: VolumeCall): Promise<VolumeReply | undefined>;
-  /** All its volumes have left. */
+  /** Called when all the worker's volumes have left. */
   stop(): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** Takes a volume out of the thread that serves it, and opens it in the next. */
+/** Takes a volume out of the thread that serves it, and opens it in the next thread. */
 import { Failure, unlessLate } from '#common';
 import type { KeyStore } from '../engine/ciphers.ts';
 import type { EngineContext } from '../engine/context.ts';
@@ -13,7 +13,7 @@ export interface HandOver {
   readonly context: Pick<EngineContext, 'clock' | 'settings'>;
   readonly volume: Volume;
   readonly connections: readonly MovableConnection[];
-  /** A new client waits for the move, so one that stalls it is disconnected. */
+  /** A new client waits for the move, so a client that stalls the move is disconnected. */
   readonly isRequired: boolean;
 }
 
@@ -61,7 +61,9 @@ export function reopen(
   return engine.open(before.id, checkOurs, { slice, keys: store });
 }
 
-/** Runs before a move, so that a key store that is down or has lost the key cannot end it. */
+/**
+ * Runs before a move, so that a key store that is down or has lost the key cannot fail the move.
+ */
 export async function unwrapKeys(keys: KeyStore, { encryption }: VolumeHead): Promise<DataKeys> {
   if (encryption === undefined) return [];
   const unwrap = async (text: string) => [text, await keys.unwrap(encryption.keyId, text)] as const;

@@ -4,12 +4,12 @@
  *   2. Wait until no call is in progress, and hold back new calls.
  *   3. Park each connection at the end of a request, once all its replies are sent.
  *   4. Upload the rest, checkpoint, and close the volume. The head row still names this gateway.
- *   5. Open it in the target under a new epoch, and continue the connections there.
+ *   5. Open the volume in the target under a new epoch, and continue the connections there.
  * Until step 4 has succeeded, a failure leaves the volume where it was. After that, the main thread
- * opens it if the target cannot.
+ * opens the volume if the target cannot.
  *
- * Invariant: between steps 4 and 5 the cluster has every acknowledged write. At any other time
- * they are in one thread's shared memory, where the next process finds them.
+ * Invariant: between steps 4 and 5 the cluster has every acknowledged write. At any other time the
+ * unstored writes are in one thread's shared memory, where the next process finds them.
  */
 
 import { type Failure, Gate, isFailure, retry, unlessLate } from '#common';
@@ -33,7 +33,9 @@ import type { WorkerEngines } from './worker-engines.ts';
 export interface MovableVolumeParts {
   readonly engine: Engine;
   readonly workers: WorkerEngines;
-  /** All its clients, also those that are still in their handshake or do not use NBD. */
+  /**
+   * All the volume's clients, including those that are still in their handshake or do not use NBD.
+   */
   clientCount(): number;
   /** Reports a disconnect that a worker has yet to carry out. */
   onDisconnect(done: Promise<void>): void;
@@ -45,10 +47,10 @@ export interface MovableVolumeParts {
 
 interface Placed {
   readonly client: VolumeClient;
-  /** Its socket while that is in this thread. */
+  /** The connection's socket, while the socket is in this thread. */
   here: MovableConnection | undefined;
   there: { readonly volume: RemoteVolume; readonly id: number } | undefined;
-  /** False until a thread has served it. */
+  /** False until a thread has served the connection. */
   isServed: boolean;
 }
 
@@ -100,14 +102,14 @@ export class MovableVolume implements Movable {
     return this.ending.signal;
   }
 
-  /** Whether all its clients can follow it to a worker. */
+  /** Whether all the volume's clients can follow it to a worker. */
   get canLeave(): boolean {
     const { placed } = this;
     const followers = [...placed].filter(({ client }) => canFollow(client));
     return this.failed === undefined && followers.length === this.parts.clientCount();
   }
 
-  /** The totals of its `IoMeter`. Undefined without a connection. */
+  /** The totals of the volume's `IoMeter`. Undefined without a connection. */
   get counts(): readonly number[] | undefined {
     const [first] = this.placed;
     return first?.client.terms.attachment.meter?.totals();
@@ -255,7 +257,7 @@ export class MovableVolume implements Movable {
   }
 
   private async placeNew(placed: Placed): Promise<void> {
-    // The connection that this one replaces must have ended in its worker.
+    // The connection that this connection replaces must have ended in its worker.
     if (this.thread !== 0 || this.pause !== undefined) await this.parts.disconnected();
     const tryToPlace = async () => {
       if (this.failed !== undefined && this.local === undefined) throw this.failed;

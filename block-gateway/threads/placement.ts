@@ -2,9 +2,9 @@
 import { ioOffsets } from '../nbd/io-meter.ts';
 
 export interface ThreadState {
-  /** Of its event loop; 0 for a worker without volumes. */
+  /** The utilization of the thread's event loop; 0 for a worker without volumes. */
   readonly utilization: number;
-  /** How many samples in a row it has been busy, without a move in progress. */
+  /** How many samples in a row the thread has been busy, without a move in progress. */
   readonly busySamples: number;
 }
 
@@ -84,7 +84,7 @@ function planSpread<Volume extends VolumeState>(
     if (from === undefined || !volume.mayMove || volume.load < volumeLoadMin) continue;
     if (moves.length === threads.length) break;
     const mayStart = loads.filter(({ isUsed }) => isUsed).length < threadsMax;
-    // Holding a worker starts all those with lower numbers too.
+    // Holding a worker starts all workers with lower numbers too.
     const [to] = loads
       .filter(({ utilization, isUsed }) => utilization < busyUtilization && (isUsed || mayStart))
       .sort((a, b) => a.load - b.load || a.number - b.number);
@@ -97,7 +97,7 @@ function planSpread<Volume extends VolumeState>(
   return moves;
 }
 
-/** One at a time, so that the next sample shows its effect. */
+/** One volume returns at a time, so that the next sample shows the effect. */
 function planReturn<Volume extends VolumeState>(
   threads: readonly ThreadState[],
   volumes: readonly Volume[],

@@ -90,7 +90,7 @@ export class RemoteVolume implements VolumeControl {
     return this.parts.withMeeting(meeting, (number) => this.calls.pin(request, number));
   }
 
-  /** Like any compare-and-set, it may call `change` again with a newer row. */
+  /** Like any compare-and-set, this may call `change` again with a newer row. */
   async change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     let outcome = await this.calls.replaceHead(undefined);
     while (!outcome.isReplaced)

@@ -34,7 +34,7 @@ interface Tracked {
   restsUntilMs: number;
 }
 
-/** After a move, or an attempt at one. */
+/** A volume stays in its thread this long after a move, or an attempted move. */
 const restMs = 10_000;
 /** Clients wait while the extent map is stored and loaded: about a second at this size. */
 const checkpointBytesMax = 64 * 1024 * 1024;

@@ -18,7 +18,10 @@ import { RemoteVolume } from './remote-volume.ts';
 
 export interface Workers {
   readonly threads: ThreadCalls;
-  /** Starts the worker with `offerVolumeWorker`. It runs until the result is called. */
+  /**
+   * Starts the worker with `offerVolumeWorker`. The worker runs until the returned function is
+   * called.
+   */
   hold(worker: number): Promise<() => void>;
 }
 
@@ -28,10 +31,10 @@ interface Resident {
 
 interface Thread {
   readonly calls: WorkerCalls;
-  /** Orders the starts, stops and resizes of its engine. */
+  /** Orders the starts, stops and resizes of the worker's engine. */
   readonly changes: Gate;
   readonly volumes: Set<Resident>;
-  /** The moves to it that are in progress. */
+  /** The moves to this worker that are in progress. */
   reserved: number;
   release: (() => void) | undefined;
   share: number;
@@ -173,7 +176,7 @@ export class WorkerEngines {
     });
   }
 
-  /** Its cache is gone, but the counts must not fall. */
+  /** The worker's cache is gone, but the counts must not fall. */
   private retire(thread: Thread): void {
     const main = this.threadOf(0);
     const { hits, misses } = thread.cache;

@@ -39,7 +39,7 @@ interface Served {
   isClosed: boolean;
 }
 
-/** For a connection that the main thread has ended already. */
+/** The rules for a connection that the main thread has ended already. */
 const strictest: WriterRules = {
   isWriteThrough: true,
   mayResend: true,
@@ -82,7 +82,7 @@ export class WorkerVolume {
     return { serial: ++this.reportSerial, head, epoch, failure, connections };
   }
 
-  /** For its report alone. */
+  /** Does nothing: the main thread calls this only to get the state in the reply. */
   async refresh(): Promise<void> {}
 
   async serve(id: number, { client, socket, ...negotiated }: ServeRequest): Promise<void> {
@@ -118,7 +118,7 @@ export class WorkerVolume {
     else connection.destroy();
   }
 
-  /** Returns its last report. */
+  /** Returns the connection's last report. */
   async disconnect(id: number): Promise<ConnectionReport | undefined> {
     const served = this.served.get(id);
     this.served.delete(id);
@@ -126,7 +126,10 @@ export class WorkerVolume {
     return served && reportOf(id, served);
   }
 
-  /** Compare-and-set, since the change is a function of the main thread. Returns the row if not. */
+  /**
+   * Compare-and-set, since the change is a function of the main thread. If the row differs from
+   * `before`, returns the row unchanged.
+   */
   async replaceHead(
     proposal: { readonly before: VolumeHead; readonly after: VolumeHead } | undefined,
   ): Promise<{ readonly head: VolumeHead; readonly isReplaced: boolean }> {
@@ -181,7 +184,7 @@ export class WorkerVolume {
     for (const { connection } of this.served.values()) connection.destroy();
     await this.volume[how]();
     this.hasLeft = true;
-    // One may have arrived meanwhile.
+    // A connection may have arrived meanwhile.
     for (const { connection } of this.served.values()) connection.destroy();
   }
 
@@ -199,7 +202,8 @@ export class WorkerVolume {
           ? readPatiently({ writer, policy, clock: context.clock }, read)
           : read(),
     };
-    // Only connections that fence no other leave the main thread, so each is a session by itself.
+    // Only connections that fence no other connection leave the main thread, so each is a session
+    // by itself.
     let isHeld = false;
     const acquire = async () => {
       if (!isHeld) await this.parts.acquire(id);

@@ -27,7 +27,10 @@ interface AttachmentRow extends Attachment {
   readonly next?: string;
   /** Absent in the rows of releases to 0.5.0. */
   readonly multiattach?: boolean | undefined;
-  /** Once it has been taken: the generation that `nonce` was issued for (`holder/holdings.ts`). */
+  /**
+   * Once the attachment has been taken: the generation that `nonce` was issued for
+   * (`holder/holdings.ts`).
+   */
   readonly generation?: number | undefined;
 }
 
@@ -110,7 +113,10 @@ export class Attachments {
     return nonce;
   }
 
-  /** Replaces the credentials, unless a later generation has. Returns the valid nonce, if any. */
+  /**
+   * Replaces the credentials, unless a later generation has replaced them. Returns the valid nonce,
+   * if any.
+   */
   async issue(volume: string, id: string, generation: number): Promise<string | undefined> {
     const nonce = randomHex(this.options.random, 16);
     const row = await this.changeIfFound(volume, id, ({ next: _ended, ...present }) =>

@@ -36,7 +36,7 @@ export class Attempts {
     this.points = points;
   }
 
-  /** Returns the volume if an earlier attempt completed it, and deletes a partial one. */
+  /** Returns the volume if an earlier attempt completed it, and deletes a partial volume. */
   async findCompleted(id: string | undefined): Promise<VolumeHead | undefined> {
     if (id === undefined || !isVolumeId(id)) return undefined;
     const present = await findHead(this.options.tables, id);
@@ -68,7 +68,7 @@ export class Attempts {
     await tables.update(headRef(mine.id), (row) => {
       const before = row === undefined ? undefined : decodeHead(row.meta);
       mayReplace(before);
-      // A deleted volume with clones still has a head. The new one inherits its references.
+      // A deleted volume with clones still has a head. The new head inherits its references.
       head = before === undefined ? mine : { ...mine, former: lentTo(before) };
       return rowOf(head);
     });
@@ -76,7 +76,7 @@ export class Attempts {
     return head;
   }
 
-  /** Fails with `busy` if another attempt has abandoned this one. */
+  /** Fails with `busy` if another attempt has abandoned this attempt. */
   async finish(attempt: VolumeHead, last: Partial<VolumeHead> = {}): Promise<VolumeHead> {
     let ready = attempt;
     await this.options.tables.update(headRef(attempt.id), (row) => {
@@ -96,11 +96,11 @@ export class Attempts {
       if ((await this.giveUp(attempt)) !== undefined) return false;
       const left = await findHead(tables, attempt.id);
       if (left === undefined) await settleIndex(tables, attempt);
-      // If it became ready and was deleted, its clones still need its references.
+      // If the volume became ready and was deleted, its clones still need its references.
       return left?.createdUs !== attempt.createdUs && left?.former === undefined;
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // It remains listed, and can be deleted later.
+      // The volume remains listed, and can be deleted later.
       log.warn({ err: error, volumeId: attempt.id }, 'could not delete a partly created volume');
       return false;
     }

@@ -101,7 +101,7 @@ export class Cloning {
         await points.pin(source, { id: pinId, name: '', state: 'hidden', ...when });
       return await this.finish(request, head, await points.use(source.id, pinId, user));
     } catch (error) {
-      // Another attempt may have purged this one before it began to use the pin.
+      // Another attempt may have purged this attempt before it began to use the pin.
       if (await attempts.undo(head))
         await bestEffort(() => points.stopUsing(source.id, pinId, user));
       throw error;

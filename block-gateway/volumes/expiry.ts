@@ -1,7 +1,7 @@
 /**
  * The timer that ends pins. It deletes expired snapshots, and purges deleted volumes whose clones
- * have let go. A closed volume with expired history or a deleted parent is only opened, since an
- * open volume releases those itself (`engine/points/releaser.ts`).
+ * have released them. A closed volume with expired history or a deleted parent is only opened,
+ * since an open volume releases both itself (`engine/points/releaser.ts`).
  */
 import { type BackgroundWork, isFailure } from '#common';
 import type { VolumeHead } from '../engine/head/head.ts';
@@ -26,15 +26,18 @@ type ExpiryOptions = Pick<PointsOptions, 'context' | 'router' | 'open'>;
 const reviewedAtOnce = 100;
 /** The share of `openVolumesMax` that the job fills before it waits for its volumes to close. */
 const openShare = 1 / 64;
-/** They may stay open for long, as on a full cluster, where the next volume may free the space. */
+/**
+ * The job's volumes may stay open for long, as on a full cluster, where the next volume may free
+ * the space.
+ */
 const waitSMax = 60;
-/** The pause between two looks at an open clone of a deleted parent. */
+/** The pause between two checks of an open clone of a deleted parent. */
 const openCloneUs = 600_000_000;
 
 export class Expiry {
   private readonly points: Points;
   private readonly options: ExpiryOptions;
-  /** The volumes that the job has looked at, until they are closed or have a client. */
+  /** The volumes that the job has visited, until they are closed or have a client. */
   private readonly visited = new Set<string>();
 
   constructor(points: Points, options: ExpiryOptions) {
@@ -48,13 +51,13 @@ export class Expiry {
     if (dueUs !== undefined) await scheduleExpiry(this.options.context.tables, head.id, dueUs);
   }
 
-  /** Calls `wake` when a clone has released its parent, until the result is called. */
+  /** Calls `wake` when a clone has released its parent, until the returned function is called. */
   onRelease(wake: () => void): () => void {
     const wakers = expiryWakers(this.options.context.tables).add(wake);
     return () => void wakers.delete(wake);
   }
 
-  /** A round reads the expiry list. A volume that fails is tried again in the next. */
+  /** A round reads the expiry list. A volume that fails is tried again in the next round. */
   work(): BackgroundWork {
     const { tables, clock } = this.options.context;
     let round: AsyncGenerator<ExpiryRow, void> | undefined;
@@ -78,7 +81,7 @@ export class Expiry {
     return work;
   }
 
-  /** An open volume takes memory and a place that a guest may need, also while it is idle. */
+  /** An open volume takes memory and a slot that a guest may need, also while it is idle. */
   private async waitForRoom(signal: AbortSignal): Promise<void> {
     const { context, open } = this.options;
     for (let waitedS = 0; waitedS < waitSMax; waitedS++) {
@@ -89,7 +92,7 @@ export class Expiry {
     }
   }
 
-  /** Returns its failure. */
+  /** Returns the attempt's failure. */
   private async attempt(row: ExpiryRow): Promise<unknown> {
     const { tables, log } = this.options.context;
     try {
@@ -111,7 +114,7 @@ export class Expiry {
     const { context, router } = this.options;
     const { tables, clock } = context;
     const isPast = (atUs: number | undefined) => atUs !== undefined && atUs <= clock.earliestUs();
-    // The row decides, since the snapshot may have been replaced by one with the same ID.
+    // The row decides, since the snapshot may have been replaced by another with the same ID.
     const expired = (pin: Pin): Pin =>
       pin.state === 'live' && isPast(pin.expiresUs) ? { ...pin, state: 'hidden' } : pin;
     for (const { id, expiresUs } of await listPins(tables, head.id))
@@ -126,7 +129,7 @@ export class Expiry {
     if (head.state !== 'ready') return undefined;
     const times = (await this.points.snapshots(head.id)).map(({ expiresUs }) => expiresUs);
     if (head.sealed !== true) times.push(historyExpiryUs(head));
-    // An open clone may be closed before it next looks at its parent.
+    // An open clone may be closed before it next checks its parent.
     if (wasOpen && (await deletedParentsOf(tables, head)).length > 0)
       times.push(clock.earliestUs() + openCloneUs);
     const known = times.filter((atUs) => atUs !== undefined);
@@ -145,7 +148,7 @@ export class Expiry {
         return 'idle';
       }
       const page = await pageIndex(this.options.context.tables, project, marker, reviewedAtOnce);
-      // It moves on first, so that one unreadable volume does not hide the other pages.
+      // The marker advances first, so that one unreadable volume does not hide the other pages.
       marker = page.next;
       if (marker === undefined) left.pop();
       for (const { id } of page.entries) await this.review(id);

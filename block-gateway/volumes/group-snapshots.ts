@@ -12,7 +12,7 @@ type Label = Pick<PinRequest, 'name' | 'expiresUs'>;
 export class GroupSnapshots {
   private readonly points: Points;
   private readonly options: Pick<PointsOptions, 'context' | 'router'>;
-  /** Serializes group snapshots, since two with common volumes would deadlock. */
+  /** Serializes group snapshots, since two groups with common volumes would deadlock. */
   private together: Promise<unknown> = Promise.resolve();
 
   constructor(points: Points, options: GroupSnapshots['options']) {
@@ -22,9 +22,9 @@ export class GroupSnapshots {
 
   /**
    * Snapshots several volumes at one instant, all or none. Attempts may run concurrently. Each
-   * marks the rows (`isTold`) before it returns them. It rolls back only rows that it read before
-   * it found the set incomplete, and that are unchanged since. So no attempt rolls back a snapshot
-   * that another has returned.
+   * attempt marks the rows (`isTold`) before it returns them. It rolls back only rows that it read
+   * before it found the set incomplete, and that are unchanged since. So no attempt rolls back a
+   * snapshot that another attempt has returned.
    */
   async take(
     heads: readonly VolumeHead[],

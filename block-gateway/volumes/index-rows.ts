@@ -60,7 +60,7 @@ export async function settleIndex(
 
 export interface IndexPage {
   readonly entries: readonly IndexEntry[];
-  /** The marker for the next page; undefined on the last. */
+  /** The marker for the next page; undefined on the last page. */
   readonly next: string | undefined;
 }
 

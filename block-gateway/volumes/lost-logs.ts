@@ -22,7 +22,10 @@ export interface LostLog {
 
 const schema = Type.Object({ foundUs: Type.Number() });
 
-/** Only for a volume that is not open. Its marker was synced before the head named this gateway. */
+/**
+ * Call only for a volume that is not open. Its marker was synced before the head named this
+ * gateway.
+ */
 export function hasLostLog(context: EngineContext, head: VolumeHead): boolean {
   const { gateway, openMarkers, oldLogs, sharedSegments } = context;
   if (head.durability !== 'local' || head.gateway !== gateway) return false;

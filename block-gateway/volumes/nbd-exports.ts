@@ -5,7 +5,7 @@
  *   - The operator's unix socket accepts a volume ID, `VOLUME@SNAPSHOT`, or a retained time such as
  *     `VOLUME@2026-11-28T08:00:00Z`.
  *   - A compute host's socket accepts the secrets of attachments whose guests run on that host.
- * A forbidden export is indistinguishable from a missing one.
+ * A forbidden export is indistinguishable from a missing export.
  */
 
 import { Failure, inParallel, isFailure } from '#common';
@@ -39,7 +39,7 @@ export interface VolumeExportsOptions {
   readonly openExports?: boolean;
   /** The project whose volumes clients of the unix socket may list, if any. */
   readonly listProject?: () => Promise<string | undefined>;
-  /** Whether the attachment's guest runs on this compute host. If unset, none does. */
+  /** Whether the attachment's guest runs on this compute host. If unset, no guest does. */
   readonly isAt?: (
     host: string,
     of: { readonly volume: string; readonly attachment: string },
@@ -55,7 +55,7 @@ export interface VolumeExportsOptions {
 }
 
 export interface ProjectAccess {
-  /** `record` is that of the client's attachment. */
+  /** `record` belongs to the client's attachment. */
   mayConnect(project: string, record: string | undefined): Promise<boolean>;
   /** Calls `listener` whenever an answer may have changed. */
   onChange(listener: () => Promise<void>): void;
@@ -70,7 +70,7 @@ interface Granted {
   readonly nonce?: string;
   readonly multiattach?: boolean | undefined;
   readonly generation?: number | undefined;
-  /** Nobody else can write the volume for as long as its secret is valid. */
+  /** Nobody else can write the volume for as long as this grant's secret is valid. */
   readonly isExclusive?: boolean;
   /** Set if the connection ends when this project loses its access. */
   readonly project?: string;
@@ -368,7 +368,7 @@ class VolumeExports implements NbdExports {
       throw error;
     }
     const policy = () => this.volumes.router.writers;
-    // Any other client could resend over the writes of one that came in between.
+    // Any other client could resend over the writes of a client that came in between.
     const mustResend = client.canResend && granted.isExclusive && writeThrough !== 'always';
     const isWriteThrough = () =>
       writeThrough === 'auto'
@@ -449,7 +449,9 @@ function grantOf(known: AuthenticatedAttachment): Granted {
   };
 }
 
-/** Any other read-only export shows each connection the volume as it was when that opened. */
+/**
+ * Any other read-only export shows each connection the volume as it was when the connection opened.
+ */
 const isImmutable = ({ snapshot, atMs }: Granted, { sealed }: { readonly sealed: boolean }) =>
   snapshot !== undefined || (sealed && atMs === undefined);
 

@@ -11,7 +11,7 @@ const nameLengthMax = 255;
 const retentionSMax = 366 * 86_400;
 const keepSMax = 10 * retentionSMax;
 
-/** A new volume's content or, with `contentOf`, a replacement for that volume's. */
+/** A new volume's content or, with `contentOf`, a replacement for that volume's content. */
 export type NewContent = CreateVolume & { readonly contentOf?: string };
 
 export interface NewHeadParts {
@@ -124,7 +124,7 @@ export function changedHead(
   if (begins) checkNotOpenElsewhere(present, gateway);
   return {
     ...changed,
-    // Only a recovery changes it. Both names of a request mean the journal.
+    // Only a recovery changes the durability. Both values that a request can name mean the journal.
     durability: present.durability,
     ...((sealed ?? present.sealed) === true ? { sealed: true } : {}),
     ...(disks === 'hdd' ? { disks } : {}),

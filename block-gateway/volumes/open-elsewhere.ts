@@ -1,6 +1,6 @@
 /**
  * Volumes that another gateway has open. Acknowledged writes may be only in that gateway's memory
- * and, with durability `local`, flushed ones only on its disk. A volume is therefore taken over
+ * and, with durability `local`, flushed writes only on its disk. A volume is therefore taken over
  * only by force or, if `replicated`, after that gateway has had time to close it.
  */
 import { type Clock, Failure, pollUntil } from '#common';
@@ -19,7 +19,7 @@ export function checkNotOpenElsewhere(head: VolumeHead, gateway: string): void {
   });
 }
 
-/** Fails if opening the volume here could lose flushed writes, or a running guest's. */
+/** Fails if opening the volume here could lose flushed writes, or a running guest's writes. */
 export function checkTakeoverSafe(head: VolumeHead, gateway: string): void {
   if (head.durability === 'local') checkNotOpenElsewhere(head, gateway);
   if (head.writeBack !== undefined) checkNotOpenElsewhere(head, gateway);

@@ -73,8 +73,8 @@ export class PointReader {
   }
 
   /**
-   * Releases the pins of the previous process's readers, and of those whose release failed. At a
-   * member's start the rows or a volume's holder may be out of reach, so it repeats until done.
+   * Releases the pins of the previous process's readers, and of readers whose release failed. At a
+   * member's start the rows or a volume's holder may be out of reach, so this repeats until done.
    */
   async releaseLeftovers(): Promise<void> {
     const { tables, gateway } = this.context;

@@ -77,7 +77,7 @@ export class Points {
 
   async pinHere(head: VolumeHead, request: PinRequest): Promise<Pin> {
     const { open } = this.options;
-    // An open volume tracks its pins in memory, so only a closed one is pinned by row alone.
+    // An open volume tracks its pins in memory, so only a closed volume is pinned by row alone.
     if (head.gateway === '' && !open.has(head.id) && request.meeting === undefined) {
       const pin = await this.pinAtRest(head, request);
       if (pin !== undefined) return pin;
@@ -105,7 +105,9 @@ export class Points {
     return undefined;
   }
 
-  /** An open raises the epoch before it lists pins, so this check fails or the open sees ours. */
+  /**
+   * An open raises the epoch before it lists pins, so this check fails or the open sees our pin.
+   */
   private async isAtRest(head: VolumeHead): Promise<boolean> {
     let still = false;
     await changeHead(this.options.context.tables, head.id, (now) => {
@@ -184,7 +186,7 @@ export class Points {
     }
   }
 
-  /** Serialized per pin, so that no call relies on a mark that another is about to clear. */
+  /** Serialized per pin, so that no call relies on a mark that another call is about to clear. */
   private async endIfUnused(volume: string, id: string): Promise<void> {
     const key = `${volume}/${id}`;
     const before = this.endings.get(key) ?? Promise.resolve();
@@ -279,7 +281,7 @@ export class Points {
       try {
         await this.purgeOnce(head);
       } catch (error) {
-        // Another process may have purged it meanwhile, and reused its ID.
+        // Another process may have purged the volume meanwhile, and reused its ID.
         if (!isFailure(error, 'missing') || (await this.find(head)) !== undefined) throw error;
       }
     }
@@ -339,7 +341,10 @@ export class Points {
     );
   }
 
-  /** Leaves a deleted volume with what its pins need. Its clones may then find that they can go. */
+  /**
+   * Leaves a deleted volume with what its pins need. Its clones may then find that they can release
+   * their pins.
+   */
   private async shrink(volume: Incarnation, pins: readonly Pin[]): Promise<void> {
     const { context } = this.options;
     const { tables } = context;

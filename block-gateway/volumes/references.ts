@@ -6,12 +6,13 @@
  * The volume changes meanwhile, so it is read in the order in which its references move:
  *
  * 1. The runs of the head. Their segments are found by counting, and a later checkpoint deletes
- *    some, which would end the count early. The count is valid if the head is unchanged after it.
- * 2. The checkpoints of that head. They never change, and reading a deleted one fails.
+ *    some segments, which would end the count early. The count is valid if the head is unchanged
+ *    after it.
+ * 2. The checkpoints of that head. They never change, and reading a deleted checkpoint fails.
  * 3. The pins. A pin is written before the head drops what it needs.
  * 4. The head again. Only a revert moves references from a pin to the head.
  *
- * If a step finds a change, all of them are repeated.
+ * If a step finds a change, all steps are repeated.
  */
 
 import { Failure } from '#common';
@@ -79,7 +80,8 @@ async function ofVolume(store: Storage, volume: string, found: Visit): Promise<v
   await settled(
     () => findHead(tables, volume),
     async (head) => {
-      // A volume over an object records its checkpoint first. That names only blobs of its hold.
+      // A volume over an object records its checkpoint first. That checkpoint names only blobs of
+      // its hold.
       const isSharing = head.state === 'creating' && head.hold !== undefined;
       const isGoing = head.state === 'deleting' || isSharing;
       const walk = { volume, epoch: head.epoch, found, isGoing };
@@ -94,7 +96,7 @@ async function ofVolume(store: Storage, volume: string, found: Visit): Promise<v
   );
 }
 
-/** Changes before any segment of the head's runs is deleted. */
+/** The result changes before any segment of the head's runs is deleted. */
 const positionOf = (head: VolumeHead | undefined): string =>
   JSON.stringify([head?.createdUs, head?.epoch, head?.checkpoint, head?.tail]);
 

@@ -75,15 +75,18 @@ export interface VolumeInfo extends IndexEntry {
   readonly encryption?: VolumeEncryption;
   /** Raised at each open, which fences writers with an older epoch. */
   readonly epoch: number;
-  /** The gateway that has it open, or empty. */
+  /** The gateway that has the volume open, or empty. */
   readonly gateway: string;
   /** The cluster member that runs that gateway. */
   readonly holder?: string;
   /** The oldest recoverable Unix time. Absent without retention. */
   readonly oldestMs?: number;
-  /** It shares the blobs of an object. */
+  /** The volume shares the blobs of an object. */
   readonly shares?: boolean;
-  /** The ID of its content, once that has been replaced. Until then it is the volume's ID. */
+  /**
+   * The ID of the volume's content, after a replacement. Until then the content has the volume's
+   * ID.
+   */
   readonly content?: string;
   /** For a clone: the source's content ID and pin. */
   readonly parent?: { readonly volume: string; readonly snapshot: string };
@@ -92,9 +95,12 @@ export interface VolumeInfo extends IndexEntry {
 export interface CreateSnapshot {
   readonly id?: string;
   readonly name?: string;
-  /** Captures the state at this Unix time instead of the current one. */
+  /** Captures the state at this Unix time instead of the current state. */
   readonly atMs?: number;
-  /** Deletes it after this period. Like history, it then blocks no deletion or replacement. */
+  /**
+   * Deletes the snapshot after this period. Like history, the snapshot then blocks no deletion or
+   * replacement.
+   */
   readonly keepS?: number;
 }
 
@@ -131,14 +137,17 @@ export interface Attachment {
   readonly id: string;
   readonly volume: string;
   readonly mode: 'rw' | 'ro';
-  /** The snapshot that it serves in place of the volume. */
+  /** The snapshot that the attachment serves in place of the volume. */
   readonly snapshot?: string;
   /** Free text, such as a server ID or host. */
   readonly note: string;
   readonly createdUs: number;
-  /** Who holds its secret (docs/formats/credential-record.md). The gateway only passes it on. */
+  /**
+   * Who holds the attachment's secret (docs/formats/credential-record.md). The gateway only passes
+   * the record on.
+   */
   readonly record?: string;
-  /** When a network client last had it open, to within `useNotedEveryMs`. */
+  /** When a network client last had the attachment open, to within `useNotedEveryMs`. */
   readonly usedUs?: number;
 }
 
@@ -162,11 +171,14 @@ export interface AttachRequest {
   /** Serves this snapshot, read-only. */
   readonly snapshot?: string;
   readonly note?: string;
-  /** An existing attachment keeps a record that it has. */
+  /** An existing attachment keeps its record, if it has one. */
   readonly record?: string;
   /** Changes only the record, and fails if the attachment is missing. */
   readonly replaces?: boolean;
-  /** It may write beside other clients. If given, it also changes an existing attachment. */
+  /**
+   * The attachment may write beside other clients. If given, this also changes an existing
+   * attachment.
+   */
   readonly multiattach?: boolean;
 }
 
@@ -175,9 +187,9 @@ export interface TakeRequest {
   readonly attachment: string;
   /** For display. */
   readonly host?: string | undefined;
-  /** Displaces another holder: any, or only one without a connection. Never a server. */
+  /** Displaces another holder: any, or only a holder without a connection. Never a server. */
   readonly force?: boolean | 'idle' | undefined;
-  /** The attachment of a live migration's source, which must be a holder and stays one. */
+  /** The attachment of a live migration's source, which must be a holder and remains a holder. */
   readonly beside?: string | undefined;
 }
 
@@ -185,11 +197,11 @@ export interface VolumeHolding extends Holding {
   readonly holders: readonly (Holder & { readonly isConnected: boolean })[];
 }
 
-/** A holder other than a server, or a connected client that could become one. */
+/** A holder other than a server, or a connected client that could become a holder. */
 export interface VolumeWriter {
   /** Empty for a client that named the volume by its ID. */
   readonly attachment: string;
-  /** Its host's name or address, if known. */
+  /** The writer's host name or address, if known. */
   readonly address: string;
   readonly isConnected: boolean;
   readonly hasHungUp?: boolean;
@@ -218,7 +230,7 @@ export interface DeleteVolume {
   readonly force?: boolean;
   /** With `force`: a client that `connected` reports still prevents the deletion. */
   readonly unlessConnected?: boolean;
-  /** Also deletes its snapshots. */
+  /** Also deletes the volume's snapshots. */
   readonly cascade?: boolean;
 }
 
@@ -232,26 +244,33 @@ export interface VolumeService {
     page?: { readonly marker?: string; readonly limit?: number },
   ): Promise<IndexPage>;
   /**
-   * Fails with `volume-in-use` while it has clients, and with `snapshot-in-use` while it has
-   * snapshots that do not expire. Clones do not prevent it: the data that they share remains.
+   * Fails with `volume-in-use` while the volume has clients, and with `snapshot-in-use` while it
+   * has snapshots that do not expire. Clones do not prevent the deletion: the data that they share
+   * remains.
    */
   delete(id: string, options?: DeleteVolume): Promise<void>;
-  /** Those of the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
+  /** The given volumes that have an NBD client other than a guest, or an iSCSI initiator. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
-  /** They are stored, so they include the clients that an outage has disconnected. */
+  /** Writers are stored, so they include the clients that an outage has disconnected. */
   writers(id: string): Promise<readonly VolumeWriter[]>;
   holding(id: string): Promise<VolumeHolding>;
   /** Gives the attachment the volume and new credentials. Returns the generation. */
   take(request: TakeRequest): Promise<number>;
-  /** Ends the attachment's hold, or only that of `generation`. */
+  /** Ends the attachment's hold, or only the hold of `generation`. */
   giveBack(volume: string, attachment: string, generation?: number): Promise<void>;
-  /** Releases the holders and the fenced exports that have no connection. Returns the former. */
+  /**
+   * Releases the holders and the fenced exports that have no connection. Returns the released
+   * holders.
+   */
   releaseWriters(id: string): Promise<readonly VolumeWriter[]>;
   /** Keeps the `new` or the `old` content and deletes the other. Only the first call counts. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   /** Takes effect immediately, also while attached. Fails with `shrink` for a smaller size. */
   extend(id: string, sizeBytes: number): Promise<VolumeInfo>;
-  /** Disconnects its clients, or one attachment's. NBD reports the size only in the handshake. */
+  /**
+   * Disconnects the clients of the volume, or of one attachment. NBD reports the size only in the
+   * handshake.
+   */
   reconnect(id: string, attachment?: string): Promise<void>;
   /** Takes effect immediately, also while attached. Changing the project is a transfer. */
   change(id: string, change: ChangeVolume): Promise<VolumeInfo>;
@@ -271,7 +290,7 @@ export interface VolumeService {
   ): Promise<readonly SnapshotInfo[]>;
   findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined>;
   listSnapshots(volume: string): Promise<readonly SnapshotInfo[]>;
-  /** Its clones are not affected. */
+  /** The snapshot's clones are not affected. */
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
   /** Needs an unused volume, and keeps all snapshots. A retry with the same `id` is harmless. */
   revert(
@@ -282,7 +301,7 @@ export interface VolumeService {
     undo?: UndoPoint,
   ): Promise<VolumeInfo>;
 
-  /** Opens it here, once another gateway has handed it over or has been fenced. */
+  /** Opens the volume here, once another gateway has handed it over or has been fenced. */
   open(id: string): Promise<OpenVolume>;
   /** Opens a snapshot, a point in time or the current state. Writes fail with `denied`. */
   openReadOnly(
@@ -293,7 +312,10 @@ export interface VolumeService {
   attach(request: AttachRequest): Promise<AttachmentCredentials>;
   credentials(volume: string, attachment: string): Promise<AttachmentCredentials>;
   listAttachments(volume: string): Promise<readonly Attachment[]>;
-  /** Closes its connections. `force` also fences a gateway that is frozen or unreachable. */
+  /**
+   * Closes the attachment's connections. `force` also fences a gateway that is frozen or
+   * unreachable.
+   */
   detach(volume: string, attachment: string, options?: { readonly force?: boolean }): Promise<void>;
   /** Issues a second set of credentials, for the destination of a live migration. */
   offerAttachment(volume: string, attachment: string): Promise<AttachmentCredentials>;

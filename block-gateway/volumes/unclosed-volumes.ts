@@ -71,7 +71,7 @@ export async function findUnclosedVolumes(context: EngineContext): Promise<Reado
   return new Set([...sharedSegments.claimants(), ...oldLogs.claimants(), ...noted]);
 }
 
-/** Assumes that it is if the head row cannot be read. */
+/** Assumes that the volume is open here if the head row cannot be read. */
 async function isOpenHere({ tables, gateway }: EngineContext, id: string): Promise<boolean> {
   try {
     return (await findHead(tables, id))?.gateway === gateway;

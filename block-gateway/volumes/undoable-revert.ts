@@ -4,7 +4,7 @@
  *   2. While the volume is closed here, its state is pinned.
  *   3. The compare-and-set fails if the volume was opened since, so the pin has all writes.
  *
- * Each attempt names its pin by the epoch. The last one therefore belongs to the attempt that
+ * Each attempt names its pin by the epoch. The last pin therefore belongs to the attempt that
  * reverted, and a stalled attempt cannot replace it.
  */
 import { Failure } from '#common';
@@ -65,7 +65,7 @@ async function pin({ context, points }: Parts, closed: VolumeHead, undo: UndoPoi
     expiresUs: expiryAfter(context.clock, undo.keepS),
   } as const;
   checkSnapshot(request.id, request.name);
-  // Also before the pin, so that a failure leaves none without a timer.
+  // Scheduled before the pin too, so that a failure leaves no pin without a timer.
   await scheduleExpiry(context.tables, closed.id, request.expiresUs);
   if ((await points.pinAtRest(closed, request)) === undefined) throw openedDuringRevert(closed);
   await scheduleExpiry(context.tables, closed.id, request.expiresUs);

@@ -36,7 +36,10 @@ export function snapshotOf(volume: string, pin: Pin): SnapshotInfo {
   return { id, volume, name, sizeBytes, createdUs, ...(expiresUs !== undefined && { expiresUs }) };
 }
 
-/** One that an earlier release deleted has the size of its last close, until it is purged again. */
+/**
+ * A parent that an earlier release deleted has the size of its last close, until it is purged
+ * again.
+ */
 export function deletedParentOf({ id, project, keptBytes, space }: VolumeHead): DeletedParent {
   return { id, project, keptBytes: keptBytes ?? space?.storedBytes ?? 0 };
 }

@@ -53,8 +53,8 @@ export class VolumeCreator {
   }
 
   /**
-   * Plain data is copied into an encrypted volume. So is an encrypted image into a plain one, which
-   * would otherwise depend on a key that another project can delete.
+   * Plain data is copied into an encrypted volume. So is an encrypted image into a plain volume,
+   * which would otherwise depend on a key that another project can delete.
    */
   private async createFrom(request: NewContent, from: From): Promise<VolumeHead> {
     const source = requireHead(
@@ -126,7 +126,7 @@ export class VolumeCreator {
       });
       const encoded = rawCheckpoint(taken, content);
       const { checkpoint } = encoded;
-      // Recorded before it is written, so that a purge finds its parts.
+      // The checkpoint is recorded before it is written, so that a purge finds its parts.
       await changeOwnHead(tables, taken, (present) => ({ ...present, checkpoint }));
       await putCheckpoint(context, head.id, encoded);
       return await this.attempts.finish(head);
@@ -189,7 +189,7 @@ export class VolumeCreator {
       (volume) => restoreOriginal(volume, { ...request, manifest }, context),
       () => originalSettings(manifest, context.clock),
     );
-    // It has grown from the size of its first snapshot.
+    // The volume has grown from the size of its first snapshot.
     await settleIndex(context.tables, restored);
     return restored;
   }
@@ -223,7 +223,7 @@ export class VolumeCreator {
 /** A stalled attempt must not open a volume that another controller has created since. */
 function checkSame(present: VolumeHead, initial: VolumeHead): void {
   if (present.createdUs !== initial.createdUs) throw missingVolume(initial.id);
-  // Another attempt has abandoned it, and is deleting it.
+  // Another attempt has abandoned the volume, and is deleting it.
   if (present.state !== 'creating') throw missingVolume(initial.id);
 }
 

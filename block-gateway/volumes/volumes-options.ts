@@ -12,6 +12,6 @@ export interface VolumesOptions extends EngineOptions {
   /** Needed for volumes that share the blobs of objects. */
   readonly holds?: BlobHolds;
   readonly findMember?: (gateway: string) => string | undefined;
-  /** With it, busy volumes move to other threads. */
+  /** If set, busy volumes move to other threads. */
   readonly workers?: VolumeThreadsOptions | undefined;
 }

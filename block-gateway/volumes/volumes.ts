@@ -255,7 +255,7 @@ export class VolumesOfGateway implements Volumes {
       });
     }
     await this.heads.markDeleting(head, (present) => {
-      // Another gateway may have opened it for a client meanwhile, and must decide then.
+      // Another gateway may have opened the volume for a client meanwhile, and must decide then.
       if (sparesClients(options) && present.epoch !== head.epoch) this.router.checkRouted(present);
     });
     for (const attachment of await this.attachments.list(id)) await this.detach(id, attachment.id);
@@ -378,7 +378,8 @@ export class VolumesOfGateway implements Volumes {
       before = head;
     });
     await this.router.opened(before);
-    // Not awaited: it needs the open volume, which is available only after this returns.
+    // Not awaited: `endLeft` needs the open volume, which is available only after this method
+    // returns.
     void this.points.endLeft(id, volume.leftPins);
     return this.threads?.adopt(volume, () => this.held.clientsOf(id)) ?? volume;
   }

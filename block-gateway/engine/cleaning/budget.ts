@@ -1,14 +1,18 @@
 /**
- * What the cleaner may still rewrite: one byte for each that the guest has written at random.
- * Other writes leave no fragments. They pay only for emptying the segments that they half kill.
+ * What the cleaner may still rewrite: one byte for each byte that the guest has written at random.
+ * Other writes leave no fragments. They pay only for emptying the segments that they partly
+ * overwrite.
  */
 import type { PendingSegment } from '../pending-segment.ts';
 
 /** A write that does not continue the previous one counts as scattered up to this length. */
 const scatteredBytesMax = 1024 * 1024;
-/** Emptying a segment at the default `reclaimLiveShare` moves four bytes for each that it frees. */
+/**
+ * Emptying a segment at the default `reclaimLiveShare` moves four bytes for each byte that it
+ * frees.
+ */
 const trimFactor = 4;
-/** In multiples of the live data: a whole lap, and the emptying after it. */
+/** The most savings, in multiples of the live data: a whole lap, and the emptying after it. */
 const savingsMax = 1.25;
 
 type Written = Pick<PendingSegment, 'usedBytes' | 'jumps' | 'isShort' | 'firstSector'>;
@@ -23,7 +27,9 @@ export function scatteredBytesOf(written: Written, previousEnd: number | undefin
 export class Budget {
   /** Negative after cleaning that could not wait. */
   bytes: number;
-  /** For emptying alone. It never exceeds the dead data, so a fill earns nothing. */
+  /**
+   * The budget that only emptying may use. It never exceeds the dead data, so a fill earns nothing.
+   */
   private emptyingBytes = 0;
   private liveBytes: number;
 
@@ -59,7 +65,7 @@ export class Budget {
     return this.bytes >= this.liveBytes;
   }
 
-  /** Whether some can be spent, and the next pause still has a whole lap. */
+  /** Whether some of the budget can be spent so that the next pause still has a whole lap. */
   get hasSurplus(): boolean {
     return this.bytes >= ((1 + savingsMax) / 2) * this.liveBytes;
   }

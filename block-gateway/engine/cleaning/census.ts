@@ -13,21 +13,26 @@ export interface SegmentClass {
 }
 
 export interface Census {
-  /** Not counting what a clone or an image lends. */
+  /** Excludes the data that is borrowed from a clone's source or an image. */
   readonly liveBytes: number;
   /** Dead segments that the next checkpoint deletes. */
   readonly freeableBytes: number;
-  /** Those and the pinned ones. Until a checkpoint records their death, new pins hold them too. */
+  /**
+   * `freeableBytes` plus the dead segments that are pinned. Until a checkpoint records their death,
+   * new pins hold them too.
+   */
   readonly newlyDeadBytes: number;
   readonly exclusive: SegmentClass;
-  /** Those that pins or retention hold. Emptying one frees it only when they let go. */
+  /**
+   * The segments that pins or retention hold. Such a segment is freed only after they release it.
+   */
   readonly shared: SegmentClass;
 }
 
 export interface CensusView {
   readonly segments: Iterable<Segment>;
   readonly pins: PinSet;
-  /** The boundaries of the last checkpoint, and of one that would begin now. */
+  /** The boundaries of the last checkpoint, and of a checkpoint that would begin now. */
   readonly checkpointed: number;
   readonly next: number;
   /** The live share below which a segment of each class is a candidate. */

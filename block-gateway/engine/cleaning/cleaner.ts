@@ -31,12 +31,12 @@ export interface CleanerOptions extends MoverOptions {
 
 /** At this pressure the cleaner has stopped pausing, and the guest begins to be slowed. */
 const throttlePressure = 1 / 4;
-/** The cleaner's unstored segments for each of the guest's. */
+/** The cleaner's unstored segments for each unstored segment of the guest. */
 const queueShare = 1.5;
-/** A census is used for one millisecond for each so many segments. */
+/** A census is reused for one millisecond per this number of segments. */
 const segmentsPerMs = 200;
 const restMsMax = 60_000;
-/** An idle volume is closed when its cleaner has waited so long for an upload. */
+/** An idle volume is closed when its cleaner has waited this long for an upload. */
 const stuckMs = 2 * restMsMax;
 
 export class Cleaner implements SegmentListener {
@@ -51,7 +51,10 @@ export class Cleaner implements SegmentListener {
   private timer: Timer | undefined;
   private steppedMs: number;
   private restMs = 0;
-  /** The short segments stored since the last step. They wake it when they would fill one. */
+  /**
+   * The short segments stored since the last step. They wake the cleaner when they add up to a full
+   * segment.
+   */
   private shortBytes = 0;
   /** The sector after the guest's last stored write. */
   private writtenUntil: number | undefined;
@@ -87,7 +90,7 @@ export class Cleaner implements SegmentListener {
     };
   }
 
-  /** Whether it has work that it is getting on with. */
+  /** Whether the cleaner has work and is making progress. */
   get hasWork(): boolean {
     const { context, queue } = this.options;
     const isMoving = context.clock.monotonicMs() - this.steppedMs < stuckMs;
@@ -124,7 +127,7 @@ export class Cleaner implements SegmentListener {
     this.census = undefined;
   }
 
-  /** Whether the oldest pins have lately been released in turn. */
+  /** Whether the oldest pins have lately been released one after another. */
   get arePinsRolling(): boolean {
     return Number.isFinite(this.policy.turnover.life);
   }
@@ -190,7 +193,7 @@ export class Cleaner implements SegmentListener {
     if (pace.backlog > 0) this.wakeLater();
     if (this.sparesWriteGroup()) return this.wakeLater();
     if (census.newlyDeadBytes >= this.checkpointBytesMin(census)) this.checkpoint();
-    // The next stored segment wakes it.
+    // The next stored segment wakes the cleaner.
     if (this.isAhead()) return;
     const task = this.policy.next(census);
     const isIdle = task.kind === 'none' || task.kind === 'later';
@@ -254,7 +257,7 @@ export class Cleaner implements SegmentListener {
     return own > queueShare * (unstored.length - own);
   }
 
-  /** What a checkpoint must free. With a census, for one in the midst of writing or cleaning. */
+  /** What a checkpoint must free. Pass a census for a checkpoint during writing or cleaning. */
   private checkpointBytesMin(midst?: Census): number {
     const { context, checkpointer } = this.options;
     const { segmentBytes } = context.settings;
@@ -262,14 +265,14 @@ export class Cleaner implements SegmentListener {
     return Math.max(segmentBytes, checkpointFactor * checkpointer.nextBytes, share);
   }
 
-  /** It runs beside the next batches. */
+  /** The checkpoint runs beside the next batches. */
   private checkpoint(): void {
     const { context, checkpointer, freer, queue, writer } = this.options;
     const { clock, settings, storeSpace } = context;
     if (storeSpace.wasFullLately) freer.wake(0);
     else if (clock.monotonicMs() < this.checkpointRetryMs) this.wakeLater();
     else if (!this.isCheckpointing) {
-      // Segments that a revert abandoned die only after a further one.
+      // Segments that a revert abandoned die only after a further segment.
       if (queue.newest < checkpointer.next) writer.beginSegment();
       if (queue.newest < checkpointer.next) {
         this.wakeLater();
@@ -297,7 +300,7 @@ export class Cleaner implements SegmentListener {
         queue.seal();
       },
       waitForBuffer: async () => {
-        // Other volumes may be waiting for its turn to end.
+        // Other volumes may be waiting for this batch's slot.
         const waiting = this.unlessStopped(context.buffers.available(), signal);
         const isFree = await unlessLate(context.clock, context.settings.retryMsMax, waiting);
         return isFree === true && !context.storeSpace.isRefusing;
@@ -309,17 +312,17 @@ export class Cleaner implements SegmentListener {
       },
     };
     const pieces = await this.piecesOf(task, hooks);
-    if (pieces.length > 0) await this.inTurn(() => mover.move(pieces, hooks), signal);
+    if (pieces.length > 0) await this.withBatchSlot(() => mover.move(pieces, hooks), signal);
     if (damage !== undefined) throw damage;
   }
 
-  private async inTurn(move: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
+  private async withBatchSlot(move: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
     const { batches } = this.options.context;
-    const turn = batches.enter();
+    const entered = batches.enter();
     try {
-      if (await this.unlessStopped(turn, signal)) await move();
+      if (await this.unlessStopped(entered, signal)) await move();
     } finally {
-      void turn.then(() => batches.leave());
+      void entered.then(() => batches.leave());
     }
   }
 
@@ -353,7 +356,7 @@ export class Cleaner implements SegmentListener {
     return batch.sort((a, b) => a.start - b.start);
   }
 
-  /** The head row has the account, so that reopening the volume does not renew the allowance. */
+  /** The head row records the copies, so that reopening the volume does not renew the allowance. */
   private async recordSharedCopies(pieces: readonly Piece[], isGathered = false): Promise<void> {
     const { pins, headWriter, queue } = this.options;
     let bytes = 0;

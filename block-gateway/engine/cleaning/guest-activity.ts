@@ -18,7 +18,7 @@ export class GuestActivity {
   private busyMs: number;
   private absorbs = false;
   private scan = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY, bytes: 0 };
-  /** How often each range was read in order, in fractions of it. */
+  /** How often each range was read in order, in fractions of the range. */
   private readonly scans = new Map<number, number>();
   /** The ranges that were read again since they were last looked at. */
   readonly scanned = new Set<number>();
@@ -51,12 +51,12 @@ export class GuestActivity {
     return this.context.clock.monotonicMs() - this.busyMs >= quietWindows * this.windowMs;
   }
 
-  /** Whether most of its last writes overwrote data that was still in memory. */
+  /** Whether most of the guest's last writes overwrote data that was still in memory. */
   get isAbsorbed(): boolean {
     return this.absorbs && !this.isQuiet;
   }
 
-  /** Whether it is in a sequential read that the cleaner should leave alone. */
+  /** Whether the guest is in a sequential read that the cleaner should leave alone. */
   get isScanning(): boolean {
     const { clock, settings } = this.context;
     const { sinceMs, lastMs, bytes } = this.scan;
@@ -96,7 +96,7 @@ export class GuestActivity {
     return this.scans.get(range) ?? 0;
   }
 
-  /** The range is in order. */
+  /** Called when the range is in order. */
   forget(range: number): void {
     this.scans.delete(range);
   }

@@ -19,7 +19,9 @@ export class GuestDebt {
     return this.excessBytes + this.overdueBytes;
   }
 
-  /** For each new census. The backlog is excess dead data, and what waits for a checkpoint. */
+  /**
+   * Called for each new census. The backlog is excess dead data, and what waits for a checkpoint.
+   */
   note(census: Census, backlog: { excessBytes: number; overdueBytes: number }): void {
     const { writtenBytes, trimmedBytes } = this.writer;
     const overwrittenBytes = census.exclusive.deadBytes + census.shared.deadBytes - trimmedBytes;

@@ -1,4 +1,7 @@
-/** Walks round a volume's addresses in ranges of one segment's size, and picks those to rewrite. */
+/**
+ * Walks round a volume's addresses in ranges of one segment's size, and picks the ranges to
+ * rewrite.
+ */
 import type { ExtentLookup } from '../map/extent-map.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import type { Segment } from '../segments/segments.ts';

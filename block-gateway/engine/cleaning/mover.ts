@@ -30,7 +30,10 @@ export interface MoveHooks {
   readonly afterAppend?: () => void;
   /** Called if no buffer is available. Returns false to give up. */
   readonly waitForBuffer: () => Promise<boolean>;
-  /** Called for a segment that is corrupt or missing. If it returns, the others are still moved. */
+  /**
+   * Called for a segment that is corrupt or missing. If it returns, the other segments are still
+   * moved.
+   */
   readonly onDamaged: (segment: Segment, error: unknown) => void;
 }
 
@@ -39,7 +42,7 @@ interface Copy extends Piece {
   readonly at: number;
 }
 
-/** Few, so that a guest's reads do not queue behind those of a batch. */
+/** This is low, so that a guest's reads do not queue behind a batch's reads. */
 const segmentsAtOnce = 4;
 
 export class Mover {
@@ -52,7 +55,7 @@ export class Mover {
     this.births = new Births(options.context.blobs, options.volumeId);
   }
 
-  /** Moves the segment's live data into the open segment. False if it ran out of buffers. */
+  /** Moves the segment's live data into the open segment. False if the mover ran out of buffers. */
   async empty(segment: Segment, signal: AbortSignal): Promise<boolean> {
     const hooks: MoveHooks = {
       signal,
@@ -72,7 +75,7 @@ export class Mover {
     return livePiecesOf(this.options.state, segment, entries);
   }
 
-  /** Appends what is still live of these pieces of stored segments. False if it gave up. */
+  /** Appends what is still live of these pieces of stored segments. False if the mover gave up. */
   async move(pieces: readonly Piece[], hooks: MoveHooks): Promise<boolean> {
     const { segmentBytes } = this.options.context.settings;
     for (const batch of batchesOf(pieces, segmentBytes)) {

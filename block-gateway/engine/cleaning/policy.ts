@@ -37,7 +37,7 @@ export interface PolicyOptions {
   readonly writer: Writer;
 }
 
-/** `later`: there is work, but it waits for the guest. The pieces of a stretch may be none. */
+/** `later`: there is work, but it waits for the guest. A stretch may have no pieces. */
 export type Task =
   | { readonly kind: 'empty'; readonly segments: readonly Segment[] }
   | { readonly kind: 'order'; readonly pieces: readonly Piece[]; readonly isGathering?: boolean }
@@ -54,17 +54,17 @@ const worthBytes = {
 };
 /** A range has to gain one fragment for this much of its size, and at least two. */
 const rangeBytesPerFragment = 512 * kib;
-/** In multiples of the live data, beyond a quiet volume's dead data: a lap's writes; the limit. */
+/** A lap's writes, and a busy volume's limit beyond a quiet volume's dead data, per live byte. */
 const [lapWrites, busyDead] = [0.43, 0.5];
 /** The most that is duplicated, as a share of the live data, to put shared data in order. */
 const sharedCopyShare = 1 / 4;
-/** Gathering has an allowance of its own, or it and ordering would starve each other. */
+/** Gathering has an allowance of its own, or gathering and ordering would starve each other. */
 const gatheredShare = 1 / 10;
 /** Under pins with a longer life, ordering leaves more fragments than that allowance. */
 const gatherLife = 0.05;
 /** Fragments are gathered again when the guest has written this share of the live data. */
 const gatherWrites = 1 / 64;
-/** Pinned segments are always emptied below this share of the limit for the others. */
+/** Pinned segments are always emptied below this share of the limit for unpinned segments. */
 const sharedFactor = 0.4;
 /** A few pieces among pinned data stay scattered, and the next pin may hold their originals. */
 const movableShareMin = 1 / 8;
@@ -83,22 +83,26 @@ export class CleaningPolicy {
   private readonly options: PolicyOptions;
   readonly turnover: Turnover;
   private readonly debt: GuestDebt;
-  /** Unknown until the first census if the last holder has not recorded it. */
+  /** Unknown until the first census if the last holder has not recorded the budget. */
   private budget: Budget | undefined;
   /** The batches of copied shared data, oldest first. The head has only their sum. */
   private copies: readonly (SharedCopies & { readonly isGathered?: boolean })[];
   private readonly lap: Lap;
-  /** Laps that move data which the others pass over must not share their position. */
+  /** Laps that move data which the other laps skip must not share their position. */
   private readonly ownLaps: Partial<Record<keyof typeof this.due, Lap>>;
   /** The live data that each kind of lap has yet to pass. */
   private readonly due = { busy: 0, quiet: 0, map: 0, rolling: 0, gathering: 0, borrowed: 0 };
-  /** The guest's writes since the last quiet lap began. An earlier holder's are estimated. */
+  /**
+   * The guest's writes since the last quiet lap began. An earlier holder's writes are estimated.
+   */
   private agedBytes: number | undefined;
   /** The guest's writes since the last gathering began. */
   private ungatheredBytes = 0;
   /** The number of extents after the last lap for the map. */
   private lappedExtents = 0;
-  /** The fewest since the volume was opened. An earlier release may have left far too many. */
+  /**
+   * The fewest extents since the volume was opened. An earlier release may have left far too many.
+   */
   private fewestExtents = Number.POSITIVE_INFINITY;
   /** Whether the last step for the map found anything. If not, slowing the guest cannot help. */
   private isMapShrinking = false;
@@ -162,7 +166,7 @@ export class CleaningPolicy {
     this.due.busy = budget?.hasSurplus === true ? Math.min(debt, this.lapDebtMax) : 0;
     if (this.agedBytes !== undefined) this.agedBytes += scatteredBytes;
     this.ungatheredBytes += bytes;
-    // Twice the pace of quiet laps, since this one cannot catch up at once.
+    // Twice the pace of quiet laps, since the rolling lap cannot catch up at once.
     const rolling = this.due.rolling + (2 * bytes) / Math.max(this.quietDead, shortLife);
     this.due.rolling = this.turnover.life <= shortLife ? Math.min(rolling, this.liveBytes) : 0;
   }
@@ -173,7 +177,7 @@ export class CleaningPolicy {
     this.debt.note(census, { excessBytes, overdueBytes });
   }
 
-  /** The limit for pinned segments approximates the one that takes least space (DESIGN.md). */
+  /** The limit for pinned segments approximates the limit that takes least space (DESIGN.md). */
   get liveShareMax(): CensusView['liveShareMax'] {
     const exclusive = this.options.context.settings.reclaimLiveShare;
     const best = this.mayCopyShared() ? (1 + Math.sqrt(this.turnover.life)) ** -2 : 0;
@@ -292,7 +296,7 @@ export class CleaningPolicy {
     return { kind: 'order', pieces };
   }
 
-  /** Some range is always denser than the average at which this begins. */
+  /** Some range is always denser than the average at which cleaning for the map begins. */
   private forMap(): Task {
     const bytesPerExtent = this.liveBytes / (mapStart * this.extentsMax);
     const task = this.advance('map', {
@@ -372,7 +376,7 @@ export class CleaningPolicy {
     return bytes + this.segmentBytes <= sharedCopyShare * this.liveBytes;
   }
 
-  /** After a reopening, gathered copies count as ordered ones, so the sum has a limit too. */
+  /** After a reopening, gathered copies count as ordered copies, so the sum has a limit too. */
   private mayGather(): boolean {
     const { liveBytes } = this;
     return (
@@ -393,7 +397,7 @@ export class CleaningPolicy {
     return this.copies.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Returns the account for the head row. */
+  /** Returns the record of the copies for the head row. */
   noteSharedCopies({ border, bytes }: SharedCopies, isGathered: boolean): SharedCopies {
     const last = this.copies.at(-1);
     // Joining batches bounds the list, and only delays their release.
@@ -410,6 +414,9 @@ function bytesOf(task: Task): number {
   return sumOf(task.segments.map(({ liveSectors }) => liveSectors)) * sectorBytes;
 }
 
-/** It frees twice what it moves, so its cost is less than what the guest wrote to cause it. */
+/**
+ * A cheap task frees twice what it moves, so its cost is less than what the guest wrote to cause
+ * it.
+ */
 const isCheap = (task: Task): boolean =>
   task.kind === 'empty' && 3 * bytesOf(task) <= sumOf(task.segments.map((one) => one.dataBytes));

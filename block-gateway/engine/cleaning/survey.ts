@@ -19,12 +19,12 @@ export interface Survey {
   readonly bytes: number;
   /** All data of the range, movable or not. */
   readonly liveBytes: number;
-  /** The part of it that the volume has written itself. */
+  /** The part of `liveBytes` that the volume has written itself. */
   readonly ownBytes: number;
   readonly extents: number;
   /** The extents that rewriting the pieces removes from the map. */
   readonly joins: number;
-  /** The reads that it saves, or the overwrites that it absorbs if those are more. */
+  /** The reads that rewriting saves, or the overwrites that it absorbs, whichever is more. */
   readonly fragments: number;
 }
 
@@ -56,7 +56,7 @@ export function surveyRange(
     moved += sectors;
     pieces.push({ start, sectors, segment, offset });
   }
-  // An overwrite inside an extent adds two.
+  // An overwrite inside an extent adds two extents.
   const fragments = Math.max(reads - 1, joins / 2);
   const [bytes, liveBytes, ownBytes] = [moved * sectorBytes, live * sectorBytes, own * sectorBytes];
   return { pieces, bytes, liveBytes, ownBytes, extents, joins, fragments };
@@ -99,7 +99,7 @@ export function livePiecesOf(state: VolumeState, segment: Segment, entries: Entr
   return pieces;
 }
 
-/** Divides pieces into batches of at most `bytesMax`, cutting those that cross a boundary. */
+/** Divides pieces into batches of at most `bytesMax`, cutting the pieces that cross a boundary. */
 export function batchesOf(pieces: readonly Piece[], bytesMax: number): Piece[][] {
   const batches: Piece[][] = [];
   let room = 0;

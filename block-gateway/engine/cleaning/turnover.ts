@@ -1,6 +1,6 @@
 /**
  * Estimates how long pins hold data. A copy of pinned data takes space until the newest pin is
- * released, which is assumed to last as long as the oldest one did.
+ * released, which is assumed to last as long as the oldest pin did.
  */
 import type { EngineContext } from '../context.ts';
 import type { PinSet } from '../points/pin-set.ts';

@@ -71,7 +71,9 @@ export function changeOwnHead(
   return changeHead(tables, holder.id, changeIfHeld, heldSinceUs);
 }
 
-/** Reports a missing blob as `denied` after a takeover: the new holder may have deleted it. */
+/**
+ * Reports a missing blob as `denied` after a takeover: the new holder may have deleted the blob.
+ */
 export async function checkNotTakenOver(
   tables: Tables,
   holder: Holder,
@@ -105,5 +107,7 @@ export function lostVolume(volumeId: string, epoch: number, newer: number): Fail
   return new Failure('denied', 'fenced', message, { facts: { volumeId, epoch, newer } });
 }
 
-/** Only a newer epoch ends an open volume. Other refusals, as of a stale ring, are retried. */
+/**
+ * Only a newer epoch ends an open volume. Other refusals, such as for a stale ring, are retried.
+ */
 export const isFenced = ({ code }: Failure): boolean => code === 'fenced';

@@ -1,4 +1,4 @@
-/** Caches the head row of an open volume. All of the holder's updates go through it. */
+/** Caches the head row of an open volume. All of the holder's updates go through this cache. */
 import type { Tables } from '#quorum';
 import type { PinSet } from '../points/pin-set.ts';
 import type { VolumeHead } from './head.ts';

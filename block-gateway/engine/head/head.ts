@@ -78,7 +78,10 @@ export interface VolumeSpace {
   readonly liveBytes: number;
   /** Overwritten or discarded data that pins keep from being freed. */
   readonly pinnedBytes: number;
-  /** Its own segments, live or not, and its map, before compression. Releases to 0.4 omit it. */
+  /**
+   * The size of the volume's own segments, live or not, and its map, before compression. Releases
+   * to 0.4 omit this field.
+   */
   readonly storedBytes?: number;
   /** What is left of the cleaner's budget. Releases to 0.7 omit it. */
   readonly cleaningBytes?: number | undefined;
@@ -92,7 +95,7 @@ export interface SharedCopies {
 
 export interface VolumeHead extends Manifest, BorrowedData {
   readonly id: string;
-  /** The volume's ID, if this content replaced the volume's first one. */
+  /** The volume's ID, if this content replaced the volume's first content. */
   readonly contentOf?: string;
   readonly name: string;
   readonly project: string;
@@ -103,7 +106,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly durability: Durability;
   /** Permanently read-only. */
   readonly sealed?: boolean;
-  /** Only another region's updates may change it, so NBD exports are read-only. */
+  /** Only another region's updates may change the volume, so NBD exports are read-only. */
   readonly mirror?: boolean;
   readonly qos?: VolumeQos;
   /** The class of disks for new segments; `ssd` by default. */
@@ -116,7 +119,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly former?: readonly BorrowedData[];
   /** Raised by each open. Storage nodes reject segments of older epochs. */
   readonly epoch: number;
-  /** The gateway that opened it last; empty after a clean close. */
+  /** The gateway that opened the volume last; empty after a clean close. */
   readonly gateway: string;
   /** Set while the volume is open: its replicated write log is a journal. */
   readonly journal?: boolean;
@@ -141,7 +144,7 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly sharedCopies?: SharedCopies;
   /** A gateway without peers has waited for the holder of this epoch to close the volume. */
   readonly awaitedEpoch?: number;
-  /** Of a deleted volume: the size of what remains for its clones, once the rest is gone. */
+  /** For a deleted volume: the size of what remains for its clones, once the rest is gone. */
   readonly keptBytes?: number;
 }
 
@@ -339,7 +342,7 @@ function checkHead(head: VolumeHead): void {
   checkTail(head);
 }
 
-/** Segment numbers only increase. A revert skips those of the abandoned segments. */
+/** Segment numbers only increase. A revert skips the numbers of the abandoned segments. */
 export function checkTail(manifest: Manifest): void {
   if (manifest.tail.length > runsMax) throw headFailure('tail');
   let next = manifest.checkpoint?.next ?? 1;

@@ -16,9 +16,15 @@ export interface LiveSettingsOptions {
 export class LiveSettings {
   limits: QosLimits;
   private readonly options: LiveSettingsOptions;
-  /** Serialized: a finishing change applies its head, which would undo the start of the next. */
+  /**
+   * Changes are serialized: a finishing change applies its head, which would undo the start of the
+   * next change.
+   */
   private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
-  /** The head whose limits and size were last applied. `headWriter` may have a failed one. */
+  /**
+   * The head whose limits and size were last applied. `headWriter` may have the head of a failed
+   * change.
+   */
   private inForce: VolumeHead;
 
   constructor(options: LiveSettingsOptions) {

@@ -103,7 +103,7 @@ export function peekLabel(source: Buffer): LogLabel | undefined {
   };
 }
 
-/** Decodes a log file up to a torn or stale batch. Undefined if that is the first one. */
+/** Decodes a log file up to a torn or stale batch. Undefined if that is the first batch. */
 export function decodeLog(source: Buffer, cipher?: SegmentCipher): LoggedSegment | undefined {
   const entries = new EntryList();
   const pieces: Buffer[] = [];

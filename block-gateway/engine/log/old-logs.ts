@@ -23,7 +23,7 @@ export class OldLogs {
   private readonly options: GatewayFolder;
   private readonly logs = new Set<OldLog>();
 
-  /** Without `open` there are none, as in a worker, which never recovers. */
+  /** Without `open` there are no old logs, as in a worker, which never recovers. */
   constructor(options: GatewayFolder) {
     this.options = options;
   }

@@ -6,11 +6,11 @@
  *   2. Load the checkpoint, and apply the segments of the tail's closed runs.
  *   3. Look for each segment of the open run in the cluster, then in shared memory (which has all
  *      acknowledged writes), then in its journal. A segment is usable only if its predecessor has
- *      the recorded length and its whole write group is usable. The first unusable one ends the
+ *      the recorded length and its whole write group is usable. The first unusable segment ends the
  *      prefix.
- *   4. Upload under the new epoch the segments from the log and those that may lack a quorum (the
- *      last `uploadWindow`). Then close the run in the head row and start a new one. Only now are
- *      the old log and memory obsolete.
+ *   4. Upload under the new epoch the segments from the log and the segments that may lack a quorum
+ *      (the last `uploadWindow`). Then close the run in the head row and start a new run. Only now
+ *      are the old log and memory obsolete.
  *   5. Delete segments beyond the prefix, and the leftovers of a recovery that crashed in step 4.
  * On a full cluster, step 4 stops at the first rejection, and the open volume finishes 4 and 5
  * later (`backlog.ts`).
@@ -70,7 +70,7 @@ export interface RecoveredVolume {
 export interface UnfinishedRecovery {
   /** The segments just before `next`. The queue removes them, so their memory can be freed. */
   readonly segments: RecoveredSegment[];
-  /** Whether some came from shared memory, and may hold unflushed writes. */
+  /** Whether some segments came from shared memory, and may hold unflushed writes. */
   readonly isFromMemory: boolean;
   /** Starts this epoch's run, idempotently. The segments must be stored or checkpointed. */
   readonly withNewRun: (head: VolumeHead) => VolumeHead;
@@ -173,7 +173,8 @@ class Recovery {
       for (const run of closed) await this.loader.replay(run);
       const last = before.tail.find((run) => run.end === undefined);
       const first = last?.first ?? closed.at(-1)?.end ?? before.checkpoint?.next ?? 1;
-      // Abandoned segments were still live at the revert's boundary, so they die at the next.
+      // Abandoned segments were still live at the revert's boundary, so they die at the next
+      // boundary.
       await this.takeOver(before.abandoned ?? [], first + 1);
       const prefix = last === undefined ? emptyPrefix(first) : await this.tail(last, logs);
       const tail = [
@@ -181,7 +182,7 @@ class Recovery {
         ...closedRun(last, prefix.settled),
         { epoch, first: prefix.settled, ...(slice > 0 && { slice }) },
       ];
-      // With the old run ends the need for an old log, and so the bar to a takeover.
+      // Once the old run is closed, no old log is needed, and so nothing prevents a takeover.
       const withNewRun = (head: VolumeHead): VolumeHead =>
         head.tail.some((run) => run.end === undefined && run.epoch === epoch)
           ? { ...head, durability: 'replicated' }
@@ -230,7 +231,8 @@ class Recovery {
         for (const segment of loader.state.segments.all()) {
           if (segment.owner !== undefined) continue;
           const mine = known.get(segment.blobId);
-          // Dead in the current content, but part of the abandoned content until the revert.
+          // The segment is dead in the current content, but part of the abandoned content until the
+          // revert.
           if (mine?.liveSectors === 0) mine.death = border;
           if (mine !== undefined) continue;
           const adopted = this.state.segments.adopt(segment, border);
@@ -248,7 +250,7 @@ class Recovery {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);
     const end = await this.prefixEnd(run, found, logs);
-    // An only replica is a quorum. Uploading it again would fail at a single bad block.
+    // A single replica is a quorum. Uploading its segments again would fail at a single bad block.
     const doubted = this.options.context.blobs.isSingleCopy === true ? 0 : uploadWindow;
     let settled = run.first;
     let next = run.first;
@@ -484,7 +486,7 @@ function closedRun(last: Run | undefined, settled: number): Run[] {
   return [{ ...last, end: settled }];
 }
 
-/** The first segment of a run follows one that is known to be complete. */
+/** The first segment of a run follows a segment that is known to be complete. */
 function follows(claimed: SegmentExtent, seen: SegmentExtent | undefined): boolean {
   if (seen === undefined) return true;
   return claimed.entries === seen.entries && claimed.dataBytes === seen.dataBytes;

@@ -31,7 +31,7 @@ const rawOwner = 0xff;
 const packedMark = 2 ** 31;
 const segmentSection = 1;
 const extentSection = 2;
-/** A part is closed when it reaches this. */
+/** A part is closed when it reaches this size. */
 const partBytes = 8 * 1024 * 1024;
 export const checkpointPartBytesMax = 2 * partBytes;
 
@@ -163,7 +163,9 @@ export class LiveTally {
     this.segments = segments;
   }
 
-  /** For each slot, its segment's sectors and the live ones. All segments must be in the table. */
+  /**
+   * For each slot, its segment's sectors and the live sectors. All segments must be in the table.
+   */
   get pairs(): Uint32Array {
     if (this.counts !== undefined) return this.counts;
     this.counts = new Uint32Array(2 * this.segments.slotCount);

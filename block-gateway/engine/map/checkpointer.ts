@@ -2,7 +2,7 @@
  * Checkpoints the segment table and the extent map at a segment boundary.
  *   1. Snapshot both synchronously (leaves are copy-on-write). Segments without live data are
  *      marked dead at this boundary.
- *   2. Wait until the snapshot's segments are stored. A full cluster skips trailing dead ones.
+ *   2. Wait until the snapshot's segments are stored. A full cluster skips trailing dead segments.
  *   3. Write the parts and update the head row. The old base joins the history or is retired.
  *   4. Delete retired checkpoints, and dead segments that neither pins nor retention need.
  * The parts may use the devices' reserve, since they replace the previous checkpoint. After a crash
@@ -41,13 +41,13 @@ interface Snapshot extends CheckpointContent {
   readonly next: number;
   readonly takenUs: number;
   readonly tailBytes: number;
-  /** The segments after this one are dead, and need not be stored. */
+  /** The segments after this number are dead, and need not be stored. */
   readonly storeThrough: number;
 }
 
 /** A head with more runs is checkpointed at the next boundary, however little was written. */
 const runsBeforeCheckpoint = 64;
-/** Likewise for segments, since opening the volume reads the header of each. */
+/** The same limit for segments, since opening the volume reads the header of each. */
 const segmentsBeforeCheckpoint = 4096;
 /** A checkpoint is worth its cost when this many times its size was written, or is freed. */
 export const checkpointFactor = 8;
@@ -97,17 +97,17 @@ export class Checkpointer implements SegmentListener {
     return Math.max(headerBytes + dataBytes, segmentBytes * segmentShareMin);
   }
 
-  /** Starts a checkpoint if enough was written since the last one. */
+  /** Starts a checkpoint if enough was written since the last checkpoint. */
   onBorder({ segment: sealed, isShort, usedBytes, capacityBytes }: PendingSegment): void {
     const { context, queue } = this.options;
     this.tailBytes += this.weightOf(sealed);
     if (isShort) this.shortfall += 1 - usedBytes / capacityBytes;
-    // A checkpoint that waits for a full cluster would block one that frees space.
+    // A checkpoint that waits for a full cluster would block a checkpoint that frees space.
     if (this.running !== undefined || this.isBordering || queue.isRefused) return;
     const fresh = sealed.number + 1 - this.next;
     const filled = (fresh - this.shortfall) / context.settings.checkpointSegments;
     const dueness = Math.min(filled, this.worth());
-    // A checkpoint ends in-place overwrites, so defer it while much data is in memory.
+    // A checkpoint ends in-place overwrites, so defer the checkpoint while much data is in memory.
     const duenessMin = queue.behind > 2 * uploadWindow ? 4 : 1;
     if (dueness < duenessMin && !this.isTailLong(fresh)) return;
     this.run(sealed.number).catch((error: unknown) => this.noteFailure(error));
@@ -153,7 +153,7 @@ export class Checkpointer implements SegmentListener {
     return this.worth() >= 1 || this.isTailLong(next - this.next) || deadBytes >= this.nextBytes;
   }
 
-  /** Checkpoints all writes unless one is running. False if it has failed. */
+  /** Checkpoints all writes, or waits for the running checkpoint. False after a failure. */
   async attempt(): Promise<boolean> {
     try {
       await (this.running ?? this.now(Number.POSITIVE_INFINITY));
@@ -168,7 +168,10 @@ export class Checkpointer implements SegmentListener {
     return this.running !== undefined;
   }
 
-  /** Snapshots synchronously. None may be running; segments after `storeThrough` must be dead. */
+  /**
+   * Snapshots synchronously. No checkpoint may be running; segments after `storeThrough` must be
+   * dead.
+   */
   async now(storeThrough: number): Promise<void> {
     const { queue } = this.options;
     if (queue.failure !== undefined) throw queue.failure;
@@ -220,7 +223,8 @@ export class Checkpointer implements SegmentListener {
       const kind = raw === true ? { raw } : { owner };
       rows.push({ slot, number, epoch, blobId, headerBytes, dataBytes, packed, death, ...kind });
     }
-    // Dated at the last write, it replaces an expired base without adding it to the history.
+    // Dated at the last write, the checkpoint replaces an expired base without adding that base to
+    // the history.
     const takenUs = pins.isBaseExpired
       ? pins.unchangedSinceUs(headWriter.now)
       : context.clock.latestUs();
@@ -306,7 +310,7 @@ export class Checkpointer implements SegmentListener {
     await this.deleteAll(batch);
   }
 
-  /** Fails only when all deletions have ended, so that none outlives `pins.exclusive`. */
+  /** Fails only when all deletions have ended, so that no deletion outlives `pins.exclusive`. */
   private async deleteAll(segments: readonly Segment[]): Promise<void> {
     const { context, state } = this.options;
     const deletions = segments.map(async (segment) => {
@@ -323,7 +327,8 @@ export class Checkpointer implements SegmentListener {
     const { retired = [] } = headWriter.now;
     if (retired.length === 0) return;
     for (const checkpoint of retired) {
-      // Releasing its last pin deletes it. A revert to such a pin may have made it current.
+      // The release of its last pin deletes the checkpoint. A revert to such a pin may have made
+      // the checkpoint current.
       if (pins.needsCheckpoint(checkpoint) || headNeeds(headWriter.now, checkpoint)) continue;
       await deleteCheckpoint(context, volumeId, checkpoint);
     }

@@ -178,7 +178,7 @@ export class ExtentRegion {
     return copy;
   }
 
-  /** The last leaf that begins at or before `start`, or the first one. */
+  /** The last leaf that begins at or before `start`, or the first leaf. */
   private leafAt(start: number): number {
     const firsts = this.firsts;
     let low = 0;

@@ -1,9 +1,9 @@
 /**
  * The expiry list (docs/formats/volume-pin.md) has a row for each volume with something to release,
- * which says when. A row only causes a look at the volume, so a wrong one deletes nothing.
+ * which says when. A row only causes a check of the volume, so a wrong row deletes nothing.
  *
- * It shares the table of the pins' users, because the garbage collection of an earlier release
- * stops at a table that it does not know.
+ * The list shares the table of the pins' users, because the garbage collection of an earlier
+ * release stops at a table that it does not know.
  */
 import { memoizeWeakly } from '#common';
 import type { RowRef, RowValue, StoredRow, Tables } from '#quorum';
@@ -35,7 +35,7 @@ const rowOf = (dueUs: number): RowValue => ({
   body: Buffer.alloc(0),
 });
 
-/** Call after storing what expires. It always writes, so that `settleExpiry` notices. */
+/** Call after storing what expires. This always writes, so that `settleExpiry` notices. */
 export async function scheduleExpiry(tables: Tables, volume: string, dueUs: number): Promise<void> {
   await tables.update(
     refOf(volume),

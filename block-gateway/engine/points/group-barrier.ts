@@ -2,7 +2,10 @@
 export interface BarrierParticipant {
   /** Resolves when all volumes are ready. */
   readonly arrive: () => Promise<void>;
-  /** For a group on several gateways: called with writes paused, resolves when all are. */
+  /**
+   * For a group on several gateways: called with writes paused, resolves when all volumes are
+   * paused.
+   */
   readonly paused?: () => Promise<void>;
 }
 
@@ -32,7 +35,7 @@ export class LocalBarrier implements GroupBarrier {
     return this.all.promise;
   }
 
-  /** Fails all waiting volumes with the error of one that cannot take part. */
+  /** Fails all waiting volumes with the error of a volume that cannot take part. */
   cancel(why: unknown): void {
     this.all.reject(why);
   }

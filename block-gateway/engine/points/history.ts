@@ -49,7 +49,10 @@ export function runsFrom(runs: readonly Run[], first: number): Run[] {
   });
 }
 
-/** Closes the open run at `border`, and continues it there. All before it must be stored. */
+/**
+ * Closes the open run at `border`, and continues it there. All segments before `border` must be
+ * stored.
+ */
 export function withRunClosed(head: VolumeHead, border: number): VolumeHead {
   const last = head.tail.at(-1);
   if (last === undefined || last.first >= border) return head;
@@ -67,14 +70,14 @@ export interface NewBase {
   readonly abandons?: Manifest;
 }
 
-/** Replaces the head's base. The old one joins the history, or its checkpoint is retired. */
+/** Replaces the head's base. The old base joins the history, or its checkpoint is retired. */
 export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   const { checkpoint: old, history: _before, abandoned = [], ...rest } = head;
   const { passedUs, manifest, abandons } = base;
   const isConfirmed = passedUs >= base.nowUs;
   // A clock that is behind must not make the old base look expired.
   const nowUs = isConfirmed ? base.nowUs : Math.max(base.nowUs, baseSinceUs(head));
-  // A time in the future would keep its entry, and every later one, until that date.
+  // A time in the future would keep its entry, and every later entry, until that date.
   const corrected = (atUs: number) => (isConfirmed && atUs > nowUs + farAheadUs ? nowUs : atUs);
   const left = abandons === undefined ? [] : [...abandoned, abandons];
   const entry: HistoryEntry = {
@@ -128,8 +131,8 @@ function some<K extends string, T>(name: K, list: readonly T[]): { [k in K]?: re
 }
 
 /**
- * The history with `entry`, the present base. That is merged into the last entry if it follows
- * within `spacingUs`, or if its time may be a wrong date, which no request would select.
+ * The history with `entry`, the present base. `entry` is merged into the last entry if it follows
+ * within `spacingUs`, or if that entry's time may be a wrong date, which no request would select.
  */
 export function basesOf(
   { history: before = [], abandoned = [], retentionS = 0 }: VolumeHead,
@@ -152,7 +155,7 @@ function continues(last: HistoryEntry, { checkpoint }: HistoryEntry): boolean {
   return nextSegmentOf(last) === checkpoint?.next && checkpoint.volume === undefined;
 }
 
-/** Drops entries that ended before `oldestUs`, and the oldest ones beyond the limits. */
+/** Drops entries that ended before `oldestUs`, and the oldest entries beyond the limits. */
 function prune(entries: readonly HistoryEntry[], nowUs: number, oldestUs: number): HistoryEntry[] {
   const retained = entries.filter((_entry, at) => (entries[at + 1]?.atUs ?? nowUs) > oldestUs);
   while (retained.length > 2 * historyMax || runsOf(retained) > runsMax) retained.shift();

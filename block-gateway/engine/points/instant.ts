@@ -27,7 +27,7 @@ export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undef
   );
 }
 
-/** `end` is the first segment that is not stored. It and later ones are ignored. */
+/** `end` is the first segment that is not stored. That segment and later segments are ignored. */
 export async function findInstant(
   head: VolumeHead,
   loader: ManifestLoader,
@@ -55,8 +55,8 @@ export async function findInstant(
 }
 
 /**
- * The last base that began by `atMs`. One that began while the clock was ahead has too late a date,
- * so the timestamps that were written under it decide.
+ * The last base that began by `atMs`. A base that began while the clock was ahead has too late a
+ * date, so the timestamps that were written under it decide.
  */
 async function findBase(
   bases: readonly HistoryEntry[],

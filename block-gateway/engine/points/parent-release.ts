@@ -1,12 +1,13 @@
 /**
  * Makes a clone independent of its deleted parent:
- *   1. If the parent keeps much more than its clones read, the cleaner copies what this one reads.
+ *   1. If the parent keeps much more than its clones read, the cleaner copies what this clone
+ *      reads.
  *   2. Once the map has no borrowed data, a checkpoint records that.
- *   3. Once no pin of the clone refers to borrowed blobs either, it stops using the parent's pin.
- *      The expiry job then purges the parent.
+ *   3. Once no pin of the clone refers to borrowed blobs either, the clone stops using the parent's
+ *      pin. The expiry job then purges the parent.
  *
  * Invariant: every later state of a volume derives from its head or one of its pins. If none of
- * them borrows, it never borrows again.
+ * them borrows, the volume never borrows again.
  */
 import { Ciphers } from '../ciphers.ts';
 import type { Cleaner } from '../cleaning/cleaner.ts';
@@ -100,16 +101,16 @@ export class ParentRelease {
   private async finish({ volume, pin, user }: Parent): Promise<void> {
     const { context, volumeId, pins, headWriter, queue, checkpointer } = this.options;
     if (await pins.exclusive(() => this.isIndependent())) {
-      // Another holder may have reverted the volume to a pin that this one has released since.
+      // Another holder may have reverted the volume to a pin that this holder has released since.
       await headWriter.change((head) => head);
       await scheduleExpiry(context.tables, volume, 0);
       await stopUsing(context.tables, volume, pin, user ?? volumeId);
-      // The job may have looked in between.
+      // The expiry job may have checked the parent in between.
       await scheduleExpiry(context.tables, volume, 0);
       wakeExpiry(context.tables);
     } else if (queue.newest >= checkpointer.next && !queue.isRefused) {
       if (!(await pins.exclusive(() => this.borrows(headWriter.now)))) return;
-      // It may wait for uploads, and closing the volume waits for this step.
+      // The checkpoint may wait for uploads, and closing the volume waits for this step.
       this.isCheckpointing = true;
       void checkpointer.attempt().then((isWritten) => {
         this.isCheckpointing = false;

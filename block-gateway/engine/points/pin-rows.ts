@@ -33,14 +33,15 @@ export interface Pin extends Manifest {
   readonly border: number;
   /**
    * The ID of the volume's last revert before the pin, or empty. Between pins of one lineage the
-   * volume was only written. A point in time has none, nor has a pin of a release up to 0.5.0.
+   * volume was only written. A point in time has no lineage, nor has a pin of a release up to
+   * 0.5.0.
    */
   readonly lineage?: string;
   /** When the snapshot is deleted. */
   readonly expiresUs?: number;
   /** A client has seen the pin, so its creator must not roll it back after a later failure. */
   readonly isTold?: boolean;
-  /** Its data may be deleted already, so it is neither listed nor usable. */
+  /** A draft's data may be deleted already, so a draft is neither listed nor usable. */
   readonly isDraft?: boolean;
 }
 
@@ -98,7 +99,7 @@ export function isSamePoint(a: Pin, b: Pin): boolean {
   return isDeepStrictEqual(pointOf(a), pointOf(b));
 }
 
-/** Whether both come from the same attempt. IDs can be reused. */
+/** Whether both pins come from the same attempt. IDs can be reused. */
 export function isSamePin(a: Pin, b: Pin): boolean {
   return a.createdUs === b.createdUs && isSamePoint(a, b);
 }

@@ -27,7 +27,7 @@ export class PinSet {
   private history = new Spans([]);
   /** Set while the volume has retention. */
   private retaining: VolumeHead | undefined;
-  /** The time of the guest's last write. Until the volume is open, it may be any. */
+  /** The time of the guest's last write. Until the volume is open, the time is unknown. */
   writtenUs = Number.POSITIVE_INFINITY;
   /** A time that has certainly passed. */
   passedUs = 0;
@@ -93,7 +93,7 @@ export class PinSet {
     return this.history.has(number, death) || this.pinned(number, death);
   }
 
-  /** Likewise, without the pins of the retention. */
+  /** Like `needsSegment`, but ignores the pins of the retention. */
   pinned(number: number, death: number): boolean {
     return this.rows.has(number, death);
   }
@@ -126,7 +126,7 @@ type Span = Pick<Pin, 'border' | 'checkpoint'>;
 const spanOf = (base: Manifest): Span => ({ ...base, border: nextSegmentOf(base) });
 
 class Spans {
-  /** The boundaries, ascending, and the lowest checkpoint of that pin and all later ones. */
+  /** The boundaries, ascending, and the lowest checkpoint of that pin and all later pins. */
   private readonly borders: number[];
   private readonly bases: number[];
 

@@ -120,7 +120,7 @@ export class Pinning {
     if (drafts.length > 0) await checkpointer.sweep();
   }
 
-  /** Drops the history that has expired, and deletes the blobs that only it needed. */
+  /** Drops the history that has expired, and deletes the blobs that only that history needed. */
   expireHistory(): Promise<void> {
     const { pins, context, headWriter, checkpointer } = this.options;
     return pins.exclusive(async () => {
@@ -134,12 +134,12 @@ export class Pinning {
     return this.options.pins.exclusive(() => Promise.resolve());
   }
 
-  /** Deletes a pin, and the blobs that only it needed. */
+  /** Deletes a pin, and the blobs that only this pin needed. */
   release(pin: Pin): Promise<void> {
     const { pins, context, checkpointer } = this.options;
     return pins.exclusive(async () => {
       const known = pins.get(pin.id);
-      // Another request may have released it already, and reused its ID.
+      // Another request may have released the pin already, and reused its ID.
       if (known !== undefined && isSamePin(known, pin)) await this.letGo(pin);
       await deletePinRow(context.tables, pin);
       await checkpointer.sweep();

@@ -1,4 +1,4 @@
-/** The job of an open volume that lets go of its expired history, and of a deleted parent. */
+/** The job of an open volume that releases its expired history, and a deleted parent. */
 import { type RunningJob, startJob, type WakeableJob, waitMsUntil } from '#common';
 import { nextSegmentOf } from '../head/head.ts';
 import type { SpaceFreer } from '../segments/space-freer.ts';
@@ -11,7 +11,10 @@ export interface ReleaserOptions extends ParentReleaseOptions {
   readonly freer: SpaceFreer;
 }
 
-/** No event tells a clone that its parent was deleted, or that it has overwritten enough of it. */
+/**
+ * No event tells a clone that its parent was deleted, or that it has overwritten enough of the
+ * parent's data.
+ */
 const reviewMs = 600_000;
 
 export class Releaser {
@@ -39,7 +42,10 @@ export class Releaser {
     this.job?.wake();
   }
 
-  /** For an idle volume. A clone that is closed is not looked at again, so it looks once more. */
+  /**
+   * Called for an idle volume. A closed clone is not reviewed again, so an idle clone is reviewed
+   * once more.
+   */
   async hasWorkBeforeClosing(): Promise<boolean> {
     const isDue = this.options.queue.failure === undefined && (await this.parent.isDue());
     if (isDue) this.wake();

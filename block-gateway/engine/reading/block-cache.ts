@@ -6,7 +6,7 @@ import { shrinkWhenIdle } from '#common';
 import { cacheBlockBytes, segmentBytesMax } from '../units.ts';
 
 const slabBlocks = 64;
-/** The cache remembers one refused block for this many that it holds. */
+/** The cache remembers one refused block for this many blocks that it holds. */
 const refusedShare = 8;
 const blocksPerSegmentMax = segmentBytesMax / cacheBlockBytes;
 
@@ -48,7 +48,7 @@ export class BlockCache {
     return bytes;
   }
 
-  /** Changes the size, up to the initial one, and evicts the blocks beyond it. */
+  /** Changes the size, up to the initial size, and evicts the blocks beyond it. */
   resize(bytesMax: number): void {
     const blocks = Math.max(1, Math.floor(bytesMax / cacheBlockBytes));
     this.blocksMax = Math.min(blocks, this.keys.length);

@@ -36,7 +36,7 @@ export interface BlockFetcherOptions {
 
 /**
  * Which blocks enter the cache: those that are likely to be read again, all, or none. A `scan` also
- * keeps none, but takes the pieces that were read ahead.
+ * caches nothing, but takes the pieces that were read ahead.
  */
 export type Caching = 'likely' | 'all' | 'none' | 'scan';
 
@@ -46,7 +46,7 @@ type Taker = (data: Buffer) => void;
 /** One blob read. It owns its takers, because two segments may have the same cache ID. */
 interface Fetch {
   readonly firstBlock: number;
-  /** For each of its blocks. */
+  /** The takers of each block of the read. */
   readonly takers: readonly Taker[][];
   readonly read: Promise<void>;
 }
@@ -94,13 +94,16 @@ export class BlockFetcher {
     this.longReads = new LongReads({
       clock: options.clock,
       bytesMax: options.longReadBytesMax,
-      // Most places stay free for the reads that guests wait for.
+      // Most slots stay free for the reads that guests wait for.
       readsMax: Math.ceil(options.readsMax / 4),
       load: (read, chunks) => this.loadChunks(read, chunks),
     });
   }
 
-  /** Copies the misses to `buffer`. After a failure nothing more is copied, so it can be reused. */
+  /**
+   * Copies the misses to `buffer`. After a failure nothing more is copied, so the buffer can be
+   * reused.
+   */
   async read(misses: readonly Miss[], buffer: Buffer, caching: Caching): Promise<void> {
     const target = new Target(buffer, misses);
     const coming = this.start(misses, target, caching);
@@ -155,7 +158,7 @@ export class BlockFetcher {
     }
   }
 
-  /** Prefetches those of the misses that fill most of their blocks, in reads of any length. */
+  /** Prefetches the misses that fill most of their blocks, in reads of any length. */
   farAhead(misses: readonly Miss[]): void {
     const lacking = misses.filter(
       (miss) => !this.isRequested(miss) && !this.longReads.expect(miss),

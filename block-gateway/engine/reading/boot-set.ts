@@ -27,7 +27,7 @@ export interface BootSetOptions {
   readonly bytesMax: number;
   readonly learnMs: number;
   /** Limits prefetching to one volume of the gateway at a time. */
-  readonly turn: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly exclusive: <T>(work: () => Promise<T>) => Promise<T>;
   readonly read: (offset: number, length: number, target: Buffer) => Promise<void>;
 }
 
@@ -47,7 +47,7 @@ export class BootSet {
     this.blocksMax = Math.floor(options.bytesMax / cacheBlockBytes);
   }
 
-  /** It runs once: after a close that has failed, the boot is over. */
+  /** The job runs once: after a close that has failed, the boot is over. */
   start(): RunningJob {
     const { clock, learnMs } = this.options;
     if (!this.isStopped && this.blocksMax >= blocksMin && learnMs > 0) {
@@ -77,7 +77,10 @@ export class BootSet {
     await this.saving;
   }
 
-  /** No read starts afterwards. It does not wait: the prefetch may be queued behind others. */
+  /**
+   * No read starts afterwards. Stopping does not wait, because the prefetch may be queued behind
+   * other volumes.
+   */
   private async stop(): Promise<void> {
     this.isStopped = true;
     this.timer?.cancel();
@@ -96,9 +99,9 @@ export class BootSet {
   }
 
   private async fetch(): Promise<void> {
-    const { sizeBytes, turn, read } = this.options;
+    const { sizeBytes, exclusive, read } = this.options;
     if (this.known.length === 0) return;
-    await turn(async () => {
+    await exclusive(async () => {
       const scratch = Buffer.allocUnsafeSlow(pieceBlocks * cacheBlockBytes);
       for (const { first, count } of runsOf(this.known)) {
         const offset = first * cacheBlockBytes;

@@ -6,14 +6,14 @@ import type { Segment } from '../segments/segments.ts';
 import { cacheBlockBytes, sectorBytes } from '../units.ts';
 import { inStoredOrder, isPlain, type Miss, positionOf } from './read-plan.ts';
 
-/** With the device's blocks around them, these fit into the CPU cache. */
+/** With the device's blocks around them, this many blocks fit into the CPU cache. */
 const blocksMax = 8;
 /** The device verifies whole blocks, so a read for each side of such a gap would cost more. */
 const gapBytesMax = 32 * 1024;
 
 /**
- * Copies the misses that are at hand, and returns the others. Sorts `misses`, so that the pieces
- * of a segment share a read even if overwrites lie between them.
+ * Copies the misses that are in the local page cache, and returns the other misses. Sorts `misses`,
+ * so that the pieces of a segment share a read even if overwrites lie between them.
  */
 export function readLocally(blobs: Blobs, misses: Miss[], target: Buffer): Miss[] {
   const rest: Miss[] = [];
@@ -37,7 +37,7 @@ function continues(run: readonly Miss[], miss: Miss): boolean {
   return positionOf(miss) - positionOf(tail) - tail.length <= gapBytesMax;
 }
 
-/** Whether the start of the miss can be read so. Its neighbours are then likely to be, too. */
+/** Whether the start of the miss can be read locally. Its neighbours are then likely to be, too. */
 export function isAtHand(blobs: Blobs, { segment, block, from }: Miss): boolean {
   if (!isPlain(segment, block, block)) return false;
   return (

@@ -27,7 +27,7 @@ interface LongRead {
   /** By block, what readers are still expected to take. */
   readonly unread: Map<number, number>;
   readonly chunks: Buffer[];
-  /** Undefined once it has arrived. Never fails. */
+  /** Undefined once the read has arrived. Never fails. */
   arrival?: Promise<void> | undefined;
   expiry?: Timer;
   decoded?: { readonly block: number; readonly data: Buffer };
@@ -40,7 +40,7 @@ export class LongReads {
   private readonly options: LongReadsOptions;
   private readonly gate: Gate;
   private readonly byBlock = new Map<number, LongRead>();
-  /** Including the reads in flight. */
+  /** Includes the reads in flight. */
   bytes = 0;
 
   constructor(options: LongReadsOptions) {
@@ -58,7 +58,7 @@ export class LongReads {
     return this.byBlock.has(keyOf(miss));
   }
 
-  /** Undefined unless its block is on the way. */
+  /** Undefined unless the miss's block is being fetched. */
   arrivalOf(miss: Miss): Promise<void> | undefined {
     return this.byBlock.get(keyOf(miss))?.arrival;
   }
@@ -70,7 +70,7 @@ export class LongReads {
     return unread !== undefined;
   }
 
-  /** Does nothing without room. */
+  /** Does nothing if the memory limit is reached. */
   start(plan: BlobRead): void {
     const { segment, block: firstBlock } = plan.first;
     const bytes = blockBytesOf(plan);

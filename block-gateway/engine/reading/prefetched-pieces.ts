@@ -5,7 +5,7 @@ import type { Miss } from './read-plan.ts';
 export interface PrefetchedPiece {
   readonly from: number;
   readonly length: number;
-  /** Never fails. */
+  /** This promise never rejects. */
   readonly arrival: Promise<void>;
   /** Undefined before the arrival, and if the read has failed. */
   data: Buffer | undefined;
@@ -13,7 +13,7 @@ export interface PrefetchedPiece {
 
 export class PrefetchedPieces {
   private readonly bytesMax: number;
-  /** By the key of their block, oldest first. */
+  /** The pieces by the key of their block, oldest first. */
   private readonly blocks = new Map<number, PrefetchedPiece[]>();
   private bytes = 0;
 
@@ -30,7 +30,9 @@ export class PrefetchedPieces {
     if (this.bytes > this.bytesMax) this.evict();
   }
 
-  /** The piece that contains the miss. With `isUsed`, a piece that ends with it is removed. */
+  /**
+   * The piece that contains the miss. With `isUsed`, a piece that ends with the miss is removed.
+   */
   find({ segment, block, from, length }: Miss, isUsed: boolean): PrefetchedPiece | undefined {
     const key = BlockCache.key(segment.cacheId, block);
     const pieces = this.blocks.get(key);

@@ -1,6 +1,6 @@
 /**
- * Detects sequential reads and computes two ranges to prefetch: a near one with all its data, and
- * for a fast reader a far one, of which only long runs are read (../DESIGN.md).
+ * Detects sequential reads and computes two ranges to prefetch: a near range with all its data, and
+ * for a fast reader a far range, of which only long runs are read (../DESIGN.md).
  */
 import type { EngineContext } from '../context.ts';
 import { cacheBlockBytes, roundUp } from '../units.ts';
@@ -11,7 +11,7 @@ export interface ReadAheadOptions {
   readonly context: EngineContext;
   readonly reader: Reader;
   readonly sizeBytes: () => number;
-  /** Told of each near range, also if it needs no prefetch. */
+  /** Called for each near range, also if it needs no prefetch. */
   readonly onScan?: (offset: number, length: number) => void;
 }
 
@@ -21,7 +21,7 @@ interface Stream {
   /** The ends of the prefetched ranges. */
   until: number;
   farUntil: number;
-  /** What it has read in about `recentMs` up to `readMs`. */
+  /** What the stream has read in about `recentMs` up to `readMs`. */
   recentBytes: number;
   readMs: number;
   hits: number;
@@ -42,9 +42,9 @@ export class ReadAhead {
   private readonly stepBytes: number;
   private readonly options: ReadAheadOptions;
   private readonly streams: Stream[] = [];
-  private turn = 0;
+  private tick = 0;
   private longReads = 0;
-  /** Consecutive long reads that found no other in flight. */
+  /** Consecutive long reads that found no other long read in flight. */
   private loneReads = 0;
 
   constructor(options: ReadAheadOptions) {
@@ -56,12 +56,12 @@ export class ReadAhead {
   /** Called for every read. A random read costs a scan of at most eight streams. */
   noteRead(offset: number, length: number): void {
     if (this.bytesMax === 0) return;
-    this.turn++;
+    this.tick++;
     const end = offset + length;
     for (const stream of this.streams) {
       if (stream.next !== offset) continue;
       stream.next = end;
-      stream.usedAt = this.turn;
+      stream.usedAt = this.tick;
       stream.hits++;
       this.advanceFar(stream, length);
       if (stream.hits > 1) this.advance(stream, this.cachingOf(length));
@@ -99,7 +99,7 @@ export class ReadAhead {
     stream.until = until;
   }
 
-  /** The distance is what the stream has read lately, so a short or slow one wastes little. */
+  /** The distance is what the stream has read lately, so a short or slow stream wastes little. */
   private advanceFar(stream: Stream, length: number): void {
     const { stepBytes, options } = this;
     const nowMs = options.context.clock.monotonicMs();
@@ -124,7 +124,7 @@ export class ReadAhead {
       recentBytes: 0,
       readMs: 0,
       hits: 0,
-      usedAt: this.turn,
+      usedAt: this.tick,
     };
     if (this.streams.length < streamsMax) {
       this.streams.push(fresh);

@@ -1,4 +1,6 @@
-/** A read-only view of a snapshot, point in time or read-only volume. The caller pins it. */
+/**
+ * A read-only view of a snapshot, point in time or read-only volume. The caller pins that state.
+ */
 import { Failure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';

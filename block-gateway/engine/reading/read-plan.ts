@@ -62,7 +62,7 @@ export function blockBytesOf({ first, last }: BlobRead): number {
   return end - first.block * cacheBlockBytes;
 }
 
-/** Whether the read wants little of its blocks, and can decode that without the rest. */
+/** Whether the read wants little of its blocks, and can decode that part without the rest. */
 export function isSparse(read: BlobRead): boolean {
   const { first, last, wantedBytes } = read;
   const isLittle = wantedBytes < blockBytesOf(read) * denseShare;
@@ -83,7 +83,7 @@ export function isPlain(segment: Segment, firstBlock: number, lastBlock: number)
   return true;
 }
 
-/** The position in its blob of a miss of a sparse read. */
+/** The position in the blob of one miss of a sparse read. */
 export function positionOf({ segment, block, from }: Miss): number {
   return locateBlock(segment, block).offset + from;
 }

@@ -29,7 +29,7 @@ export interface StoredRange {
   readonly at: number;
 }
 
-/** Without `misses`, gathering stops at the first one. Without `target`, nothing is copied. */
+/** Without `misses`, gathering stops at the first miss. Without `target`, nothing is copied. */
 interface Gathering {
   readonly target: Buffer | undefined;
   readonly misses: Miss[] | undefined;
@@ -41,7 +41,7 @@ interface Gathering {
 const localNowBytesMax = 64 * 1024;
 
 export class Reader {
-  /** Whether the last read took data from a local store, and waited for none. */
+  /** Whether the last read took data from a local store, and waited for no data. */
   wasLocal = false;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
@@ -94,8 +94,8 @@ export class Reader {
   }
 
   /**
-   * Starts long reads for the range. It goes on up to `endMax` while the segment is the same, which
-   * saves that a second read. Returns the end, which is `offset` if there is no room.
+   * Starts long reads for the range. They continue up to `endMax` while the segment is the same,
+   * which saves that segment a second read. Returns the end, which is `offset` if there is no room.
    */
   farAhead(offset: number, { end, endMax }: { end: number; endMax: number }): number {
     const { extent, state, context } = this;
@@ -117,7 +117,7 @@ export class Reader {
     return misses;
   }
 
-  /** Copies misses from a local store, and returns those that are left. */
+  /** Copies misses from a local store, and returns the remaining misses. */
   private takeLocal(misses: Miss[], target: Buffer): Miss[] {
     if (misses.length === 0) return misses;
     const { blobs, fetcher } = this.context;

@@ -1,4 +1,4 @@
-/** The segment buffers that all volumes share. After upload, one serves reads until reused. */
+/** The segment buffers that all volumes share. After upload, a buffer serves reads until reused. */
 import { assert, type Clock, poison, shrinkWhenIdle, type Timer } from '#common';
 import type { Segment } from './segments.ts';
 
@@ -8,13 +8,13 @@ export interface BufferOwner {
 }
 
 /**
- * When the pool allocates a buffer: before it reuses one, so that recent writes are read from
+ * When the pool allocates a buffer: before it reuses any, so that recent writes are read from
  * memory; only if none is unused; or not at all.
  */
 export type Growth = 'early' | 'late' | 'never';
 
 export interface SegmentMemory {
-  /** Undefined if memory is exhausted. With `must`, it always succeeds. */
+  /** Undefined if memory is exhausted. With `must`, the call always succeeds. */
   make(must: boolean): Buffer | undefined;
   /** The memory must stay valid for readers that still reference it. */
   drop(buffer: Buffer): void;
@@ -125,7 +125,7 @@ export class BufferPool {
     this.owners.delete(owner);
   }
 
-  /** Undefined if there is none. At the limit, other volumes then seal their segments. */
+  /** Undefined if no buffer is available. At the limit, other volumes then seal their segments. */
   take(owner: BufferOwner, growth: Growth): Buffer | undefined {
     this.takenMs = this.options.clock.monotonicMs();
     // One unused buffer stays, so that writes slow down after `resize` and do not stall.

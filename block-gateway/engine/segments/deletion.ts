@@ -4,8 +4,8 @@
  *   2. Delete the checkpoint's segments, including dead ones, then those of the tail, with the open
  *      run in reverse.
  *   3. Delete the checkpoints, last part first, since the first parts list the segments.
- * While clones use pins, these steps spare what the pins need, and the checkpoints that list it.
- * The release of each pin repeats them.
+ * While clones use pins, these steps spare what the pins need, and the checkpoints that list those
+ * blobs. The release of each pin repeats the steps.
  */
 
 import { assert, isFailure } from '#common';
@@ -34,7 +34,9 @@ import type { Segment } from './segments.ts';
 
 type Incarnation = Pick<VolumeHead, 'id' | 'createdUs'>;
 
-/** False, without deleting any, if there are pins. Fails with `missing` if the ID was reused. */
+/**
+ * False, without deleting anything, if there are pins. Fails with `missing` if the ID was reused.
+ */
 export async function deleteVolumeBlobs(
   context: EngineContext,
   { id: volumeId, createdUs }: Incarnation,
@@ -54,7 +56,7 @@ export async function deleteVolumeBlobs(
 }
 
 /**
- * Deletes what the pins do not need, after `deleteVolumeBlobs` has found some. No pin can be added
+ * Deletes what the pins do not need, after `deleteVolumeBlobs` has found pins. No pin can be added
  * by then. Returns the size of the rest, which the caller records as `keptBytes`.
  */
 export async function deleteUnpinnedBlobs(
@@ -83,7 +85,7 @@ const contentsOf = (head: VolumeHead): readonly Manifest[] => [head, ...(head.ab
 const ownRunsOf = (head: VolumeHead): Run[] =>
   contentsOf(head).flatMap(({ tail }) => tail.filter(isOwn));
 
-/** Until a checkpoint follows a revert, a recorded death may be that of another lineage. */
+/** Until a checkpoint follows a revert, a recorded death may belong to another lineage. */
 function isPinned(head: VolumeHead, pins: PinSet, { number, death }: Segment): boolean {
   return pins.needsSegment(number, head.abandoned === undefined ? death || never : never);
 }
@@ -150,8 +152,8 @@ async function segmentsIn(
         const source = await readPart(context.blobs, id);
         decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
       } catch (error) {
-        // Another attempt deleted it, or it is corrupt. The replicator reclaims the segments that
-        // only a corrupt part lists.
+        // Another attempt deleted the part, or the part is corrupt. The replicator reclaims the
+        // segments that only a corrupt part lists.
         if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) throw error;
         break;
       }
@@ -169,8 +171,8 @@ async function deleteRun(
   pins: PinSet,
 ): Promise<void> {
   const end = run.end ?? (await lastOf(context, head.id, run)) + strayWindow;
-  // A crashed recovery may have uploaded some again under its own epoch. The deletion's epoch has
-  // no blobs, and is skipped because the next volume with this ID may use it.
+  // A crashed recovery may have uploaded some segments again under its own epoch. The deletion's
+  // epoch has no blobs, and is skipped because the next volume with this ID may use it.
   const epochs = run.end === undefined ? Math.max(run.epoch, head.epoch - 1) : run.epoch;
   for (let number = end - 1; number >= run.first && !pins.needsSegment(number, never); number--) {
     const segment = segmentOfRun(head.id, run, number);

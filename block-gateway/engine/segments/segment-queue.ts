@@ -40,7 +40,7 @@ export interface SegmentQueueOptions {
 }
 
 export interface SegmentListener {
-  /** A segment may be ready for upload, or a request has begun to wait for one. */
+  /** A segment may be ready for upload, or a request has begun to wait for an upload. */
   onReady?(): void;
   /** The segment was sealed, and the next one has not begun. */
   onBorder?(sealed: PendingSegment): void;
@@ -53,13 +53,13 @@ export interface SegmentListener {
 
 /** On a full cluster, a volume may use this many buffers beyond the pool for moved data. */
 export const spareSegmentsMax = 9;
-/** Likewise, it may use this many segments without data for trims. */
+/** On a full cluster, a volume may use this many segments without data for trims. */
 const trimSegmentsMax = 64;
 /** While more buffers than this are in use, idle segments are sealed without delay. */
 const tricklingBuffersMax = 32;
 /** `windDown` ends at this many unstored segments. */
 const woundDownSegments = 3;
-/** Meanwhile, writers may begin this many segments for each one that is stored. */
+/** During `windDown`, writers may begin this many segments for each segment that is stored. */
 const windDownShare = 0.25;
 
 export class SegmentQueue implements BufferOwner {
@@ -83,7 +83,7 @@ export class SegmentQueue implements BufferOwner {
   private isTimed: boolean;
   /** Writes since the volume was opened. */
   writes = 0;
-  /** Segments up to this one may use the reserve of full devices. */
+  /** Segments up to this number may use the reserve of full devices. */
   private lentThrough = 0;
   private patientUntilMs = 0;
   private windDownLimit = Number.POSITIVE_INFINITY;
@@ -127,7 +127,7 @@ export class SegmentQueue implements BufferOwner {
     this.lentThrough = Math.max(this.lentThrough, number);
   }
 
-  /** A segment without data holds trims only, so it always may. */
+  /** A segment without data holds trims only, so it may always use the reserve. */
   mayUseReserve({ segment, usedBytes }: PendingSegment): boolean {
     return usedBytes === 0 || segment.number <= this.lentThrough;
   }
@@ -199,8 +199,8 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /**
-   * The open segment, or a new one, with space for `bytes`. Undefined if no buffer is available.
-   * `freesSpace` marks a trim or moved data, which may use memory beyond the pool.
+   * The open segment, or a new segment, with space for `bytes`. Undefined if no buffer is
+   * available. `freesSpace` marks a trim or moved data, which may use memory beyond the pool.
    * `start` is the first sector of the write.
    */
   withSpace(bytes: number, freesSpace = false, start?: number): PendingSegment | undefined {
@@ -366,7 +366,8 @@ export class SegmentQueue implements BufferOwner {
   /** Records that a quorum has stored the segment, or that it was dropped. */
   noteStored(pending: PendingSegment): void {
     const { segment } = pending;
-    // Invariant: recovery looks for segments only a fixed distance beyond the first missing one.
+    // Invariant: recovery looks for segments only a fixed distance beyond the first missing
+    // segment.
     assert(segment.number <= this.stored.through + uploadWindow, 'uploads stay in their window');
     segment.durable = true;
     const at = this.all.indexOf(pending);
@@ -423,7 +424,7 @@ export class SegmentQueue implements BufferOwner {
     return reached;
   }
 
-  /** Seals the open segment, and returns the number of the next one. */
+  /** Seals the open segment, and returns the number of the next segment. */
   border(): number {
     this.seal();
     return this.nextNumber;
@@ -445,7 +446,7 @@ export class SegmentQueue implements BufferOwner {
     this.options.context.buffers.wake();
   }
 
-  /** Fails requests that wait for memory, or for segment `from` or a later one. */
+  /** Fails requests that wait for memory, or for segment `from` or a later segment. */
   private refuseWaiters(failure: Failure, from = 0): void {
     this.stored.refuse(failure, from);
     for (const listener of this.listeners) listener.onRefused?.(failure);

@@ -8,7 +8,7 @@ export interface SegmentName {
   readonly number: number;
   readonly epoch: number;
   readonly blobId: string;
-  /** Set if another volume wrote it. Only the owner may delete the blob. */
+  /** Set if another volume wrote the segment. Only the owner may delete the blob. */
   readonly owner?: string | undefined;
   /** Part of an image's blob, starting at offset `headerBytes`. A volume never deletes it. */
   readonly raw?: boolean;
@@ -20,22 +20,27 @@ export interface Segment extends SegmentName {
   /** Length of the blob's header; 0 until the segment is sealed. */
   headerBytes: number;
   dataBytes: number;
-  /** Its cache blocks may be compressed, so their stored lengths vary. */
+  /** The segment's cache blocks may be compressed, so their stored lengths vary. */
   packed: boolean;
   /** The blocks' ends, loaded from the header on first use. */
   blockEnds: Uint32Array | undefined;
-  /** Whether the cleaner wrote any of its data; undefined until its entries have been seen. */
+  /**
+   * Whether the cleaner wrote any of the segment's data; undefined until its entries have been
+   * seen.
+   */
   hasMovedData: boolean | undefined;
   liveSectors: number;
-  /** The boundary at which it was found to have no live data; 0 until then. */
+  /** The boundary at which the segment was found to have no live data; 0 until then. */
   death: number;
-  /** On a majority of storage nodes. */
+  /** The segment is stored on a majority of storage nodes. */
   durable: boolean;
-  /** Its data is only in memory and not being sent, so it may be overwritten in place. */
+  /** The segment's data is only in memory and not being sent, so it may be overwritten in place. */
   isOverwritable: boolean;
-  /** The data (`segment-buffer.ts`): present until it is durable and the buffer is reused. */
+  /**
+   * The data (`segment-buffer.ts`): present until the segment is durable and the buffer is reused.
+   */
   buffer: Buffer | undefined;
-  /** For synchronous reads; set by the first. */
+  /** For synchronous reads; set by the first such read. */
   local?: LocalBlob | undefined;
   /** The number of reads in flight, which prevent the blob's deletion. */
   readers: number;
@@ -100,7 +105,7 @@ export class SegmentTable {
     return this.slots.length - this.free.length;
   }
 
-  /** All slots are below this. */
+  /** All slots are below this number. */
   get slotCount(): number {
     return this.slots.length;
   }

@@ -50,7 +50,7 @@ export class SharedSegments implements SegmentMemory {
   /** Records that earlier processes left. */
   private readonly left = new Map<string, LogLabel>();
   private readonly markers = new Set<string>();
-  /** Each thread uses the numbers that equal its own, modulo the number of threads. */
+  /** Each thread uses the numbers that equal its thread number, modulo the number of threads. */
   private nextName: number;
   private readonly nameStep: number;
   private isShort = false;
@@ -109,7 +109,7 @@ export class SharedSegments implements SegmentMemory {
     return Buffer.from(new SharedArrayBuffer(memoryBytesFor(segmentBytes)));
   }
 
-  /** A buffer outside the pool. Undefined if it would be the only one in private memory. */
+  /** A buffer outside the pool. Undefined if it would be the only buffer in private memory. */
   makeSpare(dataBytes: number): Buffer | undefined {
     const created = this.makeRecord(dataBytes)?.record.data;
     return created ?? (this.isPartial ? Buffer.alloc(memoryBytesFor(dataBytes)) : undefined);
@@ -179,7 +179,7 @@ export class SharedSegments implements SegmentMemory {
 
   /** Deletes the volume's markers and leftover records, except those of `exceptEpoch`. */
   release(volume: string, exceptEpoch?: number): void {
-    // Markers go first: recovery ignores records without one.
+    // Markers go first: recovery ignores records without a marker.
     for (const marker of this.markers)
       if (
         marker.startsWith(`open-${volume}-`) &&

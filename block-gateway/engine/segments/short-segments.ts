@@ -11,7 +11,7 @@ import type { SegmentTable } from './segments.ts';
 const shareMin = 1 / 32;
 /** A segment's header takes a page. */
 const bytesMin = 3 * pageBytes;
-/** The segments that a volume may have beyond those that its data would fill. */
+/** The segments that a volume may have beyond the number that its data would fill. */
 export const extraSegmentsMax = 2 ** 17;
 
 interface Surroundings {
@@ -37,7 +37,7 @@ export function isWorthSealing(
 ): boolean {
   return (
     hasLongData(open, segmentBytes) &&
-    // Each takes a whole buffer until its slowest replica has answered.
+    // Each short segment takes a whole buffer until its slowest replica has answered.
     buffers.pressure < busyPressure &&
     segments.count - (segments.dataSectors * sectorBytes) / segmentBytes < extraSegmentsMax
   );

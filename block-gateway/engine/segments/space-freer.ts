@@ -1,5 +1,5 @@
 /**
- * Turns trims and deleted snapshots into free space, also on a full cluster (decision 29).
+ * Converts trims and deleted snapshots into free space, also on a full cluster (decision 29).
  *   1. If several segments fit and the cluster was not full recently, checkpoint if enough is dead,
  *      and stop.
  *   2. Otherwise checkpoint into the devices' reserve, if that frees as much as it stores.
@@ -45,7 +45,7 @@ export class SpaceFreer implements SegmentListener {
   /** Data has died since the last round began. */
   private isDue = false;
   private isCompacting = false;
-  /** How much more than it frees the next checkpoint may store. */
+  /** How much the next checkpoint may store beyond what it frees. */
   private allowanceBytes = 0;
 
   constructor(options: SpaceFreerOptions) {
@@ -139,7 +139,8 @@ export class SpaceFreer implements SegmentListener {
       await this.checkpointIfWorthwhile();
       return false;
     }
-    // One volume at a time, so that all together borrow no more than one batch from the reserve.
+    // One volume at a time, so that all volumes together borrow no more than one batch from the
+    // reserve.
     const hasMoved = await context.storeSpace.borrow(async () => {
       await this.checkpointFromReserve();
       return await this.compact(isFull ? fullLiveShare : sparseLiveShare);
@@ -159,7 +160,9 @@ export class SpaceFreer implements SegmentListener {
     else await this.checkpoint(queue.newest);
   }
 
-  /** False if it would have no effect, store more than it frees, or exceed the reserve. */
+  /**
+   * False if the checkpoint would have no effect, store more than it frees, or exceed the reserve.
+   */
   private async checkpointFromReserve(): Promise<boolean> {
     const { checkpointer, queue, context } = this.options;
     await checkpointer.idle();

@@ -22,7 +22,7 @@ export interface VolumeView {
 export interface SpaceBalance {
   /** Stored segments that the checkpoint allows to be deleted. */
   readonly freedBytes: number;
-  /** Unstored segments that must be stored before it: those up to `storeThrough`. */
+  /** Unstored segments that must be stored before the checkpoint, which end at `storeThrough`. */
   readonly storeBytes: number;
   readonly storeThrough: number;
   /** The part of `storeBytes` that remains stored permanently. */
@@ -35,7 +35,7 @@ export function balanceOf(view: VolumeView): SpaceBalance {
   let freedBytes = 0;
   for (const segment of view.segments)
     if (segment.liveSectors === 0 && isDeletable(view, segment)) freedBytes += segment.dataBytes;
-  // Segments are stored in order (see `uploadWindow`), so only the last ones can be left out.
+  // Segments are stored in order (see `uploadWindow`), so only the last segments can be left out.
   const end = view.unstored.findLastIndex(({ segment }) => view.timed || segment.liveSectors > 0);
   const [stored, dropped] = [view.unstored.slice(0, end + 1), view.unstored.slice(end + 1)];
   const droppedBytes = sum(dropped, ({ usedBytes }) => usedBytes);
@@ -52,7 +52,7 @@ export function balanceOf(view: VolumeView): SpaceBalance {
 function costOf({ segment, usedBytes, replacesBlob }: PendingSegment, timed: boolean): number {
   if (replacesBlob) return 0;
   const liveBytes = segment.liveSectors * sectorBytes;
-  // A sparse one is rewritten by the compaction that follows.
+  // A sparse segment is rewritten by the compaction that follows.
   return !timed && liveBytes <= usedBytes * sparseLiveShare ? liveBytes : usedBytes;
 }
 
@@ -89,7 +89,7 @@ export function chooseBatch(view: VolumeView, limits: BatchLimits): CompactionBa
   return batch;
 }
 
-/** Whether its blob is deleted once it is dead and checkpointed. */
+/** Whether the segment's blob is deleted once the segment is dead and checkpointed. */
 function isDeletable({ pins, next }: VolumeView, segment: Segment): boolean {
   if (!segment.durable || segment.owner !== undefined) return false;
   return !pins.needsSegment(segment.number, segment.death || next);

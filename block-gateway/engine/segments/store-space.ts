@@ -27,12 +27,15 @@ export class StoreSpace {
     return this.refused !== undefined && !this.isOld(this.refused.lastMs);
   }
 
-  /** The first trims of a series end the shortage, but later ones should free space too. */
+  /** The first trims of a series end the shortage, but later trims should free space too. */
   get wasFullLately(): boolean {
     return this.clock.monotonicMs() - this.lastFullMs < latelyMs;
   }
 
-  /** Runs work that uses the devices' reserve. Skips it, as undefined, if such work is running. */
+  /**
+   * Runs work that uses the devices' reserve. Skips the work and returns undefined if such work is
+   * running.
+   */
   async borrow<T>(work: () => Promise<T>): Promise<T | undefined> {
     if (this.isBorrowed) return undefined;
     this.isBorrowed = true;

@@ -8,7 +8,7 @@ interface Waiter {
 }
 
 export class StoredMark {
-  /** All segments up to this one are durable. */
+  /** All segments up to this number are durable. */
   through: number;
   private readonly ahead = new Set<number>();
   private waiters: Waiter[] = [];
@@ -36,7 +36,7 @@ export class StoredMark {
     for (const waiter of reached) waiter.resolve();
   }
 
-  /** Fails all waiters for segment `from` or a later one. */
+  /** Fails all waiters for segment `from` or a later segment. */
   refuse(failure: Failure, from = 0): void {
     const refused = this.waiters.filter((waiter) => waiter.number >= from);
     this.waiters = this.waiters.filter((waiter) => waiter.number < from);

@@ -54,7 +54,10 @@ export class StreamPace {
     return owner === undefined && number >= this.unflushedFrom && newest - number <= keptMax;
   }
 
-  /** A buffer for the next segment of a volume that has `unstored` ones, if it may begin. */
+  /**
+   * A buffer for the next segment of a volume that has `unstored` segments, if that segment may
+   * begin.
+   */
   take(owner: BufferOwner, unstored: number): Buffer | undefined {
     const { buffers, storeSpace } = this.context;
     if (!this.isStreaming || buffers.isWorthGrowing) return buffers.take(owner, 'early');

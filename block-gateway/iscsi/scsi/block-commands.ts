@@ -91,7 +91,7 @@ export function synchronizeCache(context: CommandContext): Command {
   return { access: 'write', run: async () => void (await context.device.flush()) };
 }
 
-/** ESXi locks VMFS metadata with it. */
+/** ESXi locks VMFS metadata with this command. */
 export function compareAndWrite(context: CommandContext): Command {
   const { cdb, device, unit, offeredBytes } = context;
   checkWritable(context);
@@ -145,12 +145,12 @@ export function unmap(context: CommandContext): Command {
     const listed = outBytes === 0 ? [] : unmappedRanges(device, joined(data));
     const ranges = listed.filter(({ length }) => length > 0);
     if (ranges.length === 0) return undefined;
-    // One change for all ranges, since each change is compared with all that have started.
+    // One change for all ranges, since each change is compared with all changes that have started.
     const offset = Math.min(...ranges.map((range) => range.offset));
     const end = Math.max(...ranges.map((range) => range.offset + range.length));
     return unit.changes.apply({ offset, length: end - offset }, async () => {
       const zeroed = ranges.map((range) => device.zero(range.offset, range.length));
-      // No range may outlast the command, even if another one fails.
+      // No range may outlast the command, even if another range fails.
       await Promise.allSettled(zeroed);
       await Promise.all(zeroed);
     });

@@ -1,4 +1,7 @@
-/** The changes of a volume that have started. Those that overlap take effect in that order. */
+/**
+ * The changes of a volume that have started. Overlapping changes take effect in the order of their
+ * start.
+ */
 
 export interface Range {
   readonly offset: number;

@@ -40,9 +40,9 @@ type Result = readonly Buffer[] | undefined;
 /** A valid command that has not started. */
 export interface Command {
   readonly access: Access;
-  /** The data that it needs from the initiator. */
+  /** The data that the command needs from the initiator. */
   readonly outBytes?: number;
-  /** The data that it reads from the volume. */
+  /** The data that the command reads from the volume. */
   readonly inBytes?: number;
   /** Returns the data for the initiator. */
   readonly run: (data: readonly Buffer[]) => Result | Promise<Result>;

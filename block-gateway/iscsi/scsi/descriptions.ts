@@ -55,7 +55,8 @@ const vitalPages = new Map<number, (serial: string) => Buffer>([
   [0xb0, () => blockLimits],
   // The rotation rate is not reported.
   [0xb1, () => Buffer.alloc(60)],
-  // Thin, with UNMAP and both WRITE SAME commands. Unmapped blocks read as zeros.
+  // The disk is thinly provisioned, with UNMAP and both WRITE SAME commands. Unmapped blocks read
+  // as zeros.
   [0xb2, () => Buffer.of(0, 0xe4, 2, 0)],
 ]);
 
@@ -96,7 +97,7 @@ export function readCapacity10({ device }: CommandContext): Command {
   return returning('free', packed([4, last], [4, blockBytes]), 8);
 }
 
-/** Thin, and unmapped blocks read as zeros. */
+/** The disk is thinly provisioned, and unmapped blocks read as zeros. */
 export function readCapacity16({ cdb, device }: CommandContext): Command {
   const size = packed([8, device.sizeBytes / blockBytes - 1], [4, blockBytes]);
   const data = paddedTo(32, size, Buffer.of(0, physicalExponent, 0xc0));

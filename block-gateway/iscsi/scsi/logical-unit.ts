@@ -1,20 +1,20 @@
-/** The state that the sessions of one disk share at this gateway. It ends with the last one. */
+/** The state that the sessions of one disk share at this gateway. It ends with the last session. */
 import { Gate } from '#common';
 import { Changes } from './changes.ts';
 import { Reservations } from './reservations.ts';
 import { type Sense, sense } from './sense.ts';
 
-/** Each may hold the data that arrived with its command. */
+/** Each task may hold the data that arrived with its command. */
 export const unitTasksMax = 1024;
 /** The data that is being transferred. */
 export const unitBytesMax = 256 * 2 ** 20;
 
 export interface Initiator {
-  /** Names its I_T nexus. */
+  /** Names the session's I_T nexus. */
   readonly nexus: string;
   readonly attentions: Set<Sense>;
   notify(attention: Sense): void;
-  /** Fails the tasks that have not started, and waits for the others. */
+  /** Fails the tasks that have not started, and waits for the running tasks. */
   clearTasks(cause: Sense): Promise<void>;
   close(): void;
 }

@@ -81,7 +81,7 @@ export function persistentReserveOut(context: CommandContext): Command {
     else if (chosen === action.release) reservations.releasePersistent(wanted);
     else if (chosen === action.clear) reservations.clear(nexus);
     else reservations.preempt(wanted, actionKey);
-    // A preempted initiator's later commands conflict, and its started ones must have ended.
+    // A preempted initiator's later commands conflict, and its started commands must have ended.
     await unit.changes.settled();
     return undefined;
   };

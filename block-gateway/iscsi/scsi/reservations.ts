@@ -1,7 +1,7 @@
 /** RESERVE and persistent reservations (SPC-3, section 5.6). They exist only in memory. */
 import { refuseIf, ScsiError, type Sense, sense, status } from './sense.ts';
 
-/** `free` conflicts with no reservation, and `status` only with that of RESERVE. */
+/** `free` conflicts with no reservation, and `status` only with a RESERVE. */
 export type Access = 'free' | 'status' | 'read' | 'write';
 
 export interface Reservation {
@@ -23,7 +23,7 @@ export function conflictIf(isConflict: boolean): void {
 
 export class Reservations {
   generation = 0;
-  /** By nexus. */
+  /** The registered keys, by nexus. */
   readonly keys = new Map<string, bigint>();
   persistent: Reservation | undefined;
   /** The nexus that holds a RESERVE. */

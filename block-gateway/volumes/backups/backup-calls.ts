@@ -24,7 +24,7 @@ export type BackupPlace =
   | OpenPlace;
 
 interface OneBackup extends Transfer {
-  /** Its prefix. */
+  /** The backup's prefix. */
   readonly backup: string;
 }
 
@@ -34,7 +34,7 @@ interface VerifyBackup extends OneBackup, Pick<Verifying, 'sampleBytes'> {
 }
 
 interface RestoreBackup extends OneBackup {
-  /** A new volume with only the data. Without it, the original is restored under its own ID. */
+  /** A new volume with only the data. If absent, the original is restored under its own ID. */
   readonly as?: Pick<RestoreRequest, 'id' | 'name' | 'project' | 'newKeyId'>;
 }
 
@@ -49,11 +49,13 @@ export interface VerifiedBackup {
 }
 
 export interface BackupCalls {
-  /** Incremental if it can be. It continues the upload of a backup that was interrupted. */
+  /**
+   * Makes a backup, incremental if possible. Continues the upload of a backup that was interrupted.
+   */
   create(place: BackupPlace, request: CreateBackup): Promise<CreatedBackup>;
   pinTogether(place: BackupPlace, request: Parameters<typeof pinTogether>[2]): Promise<void>;
   list(place: BackupPlace, volume?: string): Promise<ListedBackup[]>;
-  /** After it finds damage, no backup builds on that data. It writes only the mark of damage. */
+  /** No later backup builds on data in which this finds damage. Writes only the mark of damage. */
   verify(place: BackupPlace, request: VerifyBackup): Promise<VerifiedBackup>;
   /** Idempotent. Also deletes what interrupted backups and deletions have left, unless `isLazy`. */
   delete(
@@ -74,7 +76,7 @@ export function backupCalls(volumes: VolumesOfGateway): BackupCalls {
   const open = (place: BackupPlace) => openPlace(volumes, place);
   const seriesOf = async (place: BackupPlace, volume: string) =>
     new BackupSeries(volumes, await open(place), volume);
-  // A second backup would take a running one for an interrupted one, and replace it.
+  // A second backup would mistake a running backup for an interrupted backup, and replace it.
   const running = new KeyedLocks();
   return {
     create: async (place, request) => {

@@ -6,7 +6,7 @@ import { type Area, BackupFolder, folderOf } from './stored/backup-folder.ts';
 import { sizeOf } from './stored/data-object.ts';
 import { readManifest, tablesOf } from './stored/manifest.ts';
 
-/** Leaves out most of those that the backup `earlier` needs too, and goes on after damage. */
+/** Leaves out most of the objects that the backup `earlier` needs too, and goes on after damage. */
 export async function* backupFiles(
   store: BackupStore,
   prefix: string,

@@ -1,4 +1,4 @@
-/** Reads the points of a backup, each as the changes since the one read before it. */
+/** Reads the points of a backup, each as the changes since the previous point. */
 import { Failure, type MemoryBudget, readAhead } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { sectorBytes } from '../../engine/units.ts';
@@ -20,7 +20,7 @@ import {
 } from './stored/region-index.ts';
 
 export interface BackupSink extends Pick<Volume, 'write'>, Partial<Pick<Volume, 'zero'>> {
-  /** Chooses the packs to read. By default all are. */
+  /** Chooses the packs to read. By default all packs are read. */
   select?(region: number, packs: ReadonlyMap<Pack, RegionIndex>): Promise<readonly Pack[]>;
 }
 

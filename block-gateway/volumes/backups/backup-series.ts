@@ -1,6 +1,7 @@
 /**
- * The backups of one volume in one place, which no database records. Each has its time as its ID.
- * The volume keeps a snapshot of the newest, its pin, from which the next one finds the changes.
+ * The backups of one volume in one place, which no database records. Each backup has its time as
+ * its ID. The volume keeps a snapshot of the newest backup, its pin, from which the next backup
+ * finds the changes.
  */
 import { hash } from 'node:crypto';
 import { Failure, isFailure } from '#common';
@@ -19,7 +20,7 @@ import { findManifest, type Manifest, manifestName } from './stored/manifest.ts'
 
 export interface OpenPlace {
   readonly store: BackupStore;
-  /** Any text that tells this place from others. */
+  /** Any text that distinguishes this place from other places. */
   readonly id: string;
 }
 
@@ -37,7 +38,7 @@ export interface CreateBackup extends Transfer {
 export type CreatedBackup = BackupRecord & {
   fullReason?: string;
   repairedBytes?: number;
-  /** It has a later state than that of `pinnedMs`. */
+  /** The backup has a later state than the state at `pinnedMs`. */
   isLate?: boolean;
 };
 
@@ -50,7 +51,7 @@ const passphraseMark = ' (passphrase)';
 const idLength = 24;
 
 const idAt = (ms: number): string => new Date(ms).toISOString().replaceAll(/[:.]/g, '-');
-/** For a prefix or a pin. */
+/** The ID in the name of a prefix or a pin. */
 const idOf = (name: string): string => name.slice(-idLength);
 const msOf = (id: string): number =>
   Date.parse(id.replace(/T(\d\d)-(\d\d)-(\d\d)-(\d{3})Z$/, 'T$1:$2:$3.$4Z'));
@@ -165,7 +166,7 @@ export class BackupSeries {
     return this.dropPins((pin) => pin.startsWith(this.ownPins));
   }
 
-  /** Makes the next backup a full one, if it could inherit objects of this one. */
+  /** Makes the next backup a full backup, if it could inherit objects of this backup. */
   async distrust({ base }: Manifest): Promise<void> {
     for (const pin of await this.pins()) {
       const { manifest } = await this.pinOf(this.folder.path + idOf(pin));
@@ -192,7 +193,7 @@ export class BackupSeries {
 
   /**
    * The parent is the newest backup that has its pin. `unfinished` begins with the newest. The ID
-   * is `wanted` if that has a pin, and follows all backups.
+   * is `wanted` if that ID has a pin, and follows all backups.
    */
   private async survey(wanted: string | undefined) {
     const prefixes = (await this.folder.prefixes()).filter((prefix) => this.isOwn(prefix));
@@ -215,7 +216,7 @@ export class BackupSeries {
       : idAt(taken.reduce((ms, one) => Math.max(ms, msOf(one) + 1), nowMs));
     const pins = all.filter((pin) => pin !== this.ownPins + id);
     const pinned = pins.map((pin) => this.folder.path + idOf(pin));
-    // With a backup that has vanished as its parent, the new one reports why it is full.
+    // With a backup that has vanished as its parent, the new backup reports why it is full.
     const own = pinned.filter((one) => pins.includes(this.ownPins + idOf(one)));
     const prefix =
       finished.findLast((one) => pinned.includes(one)) ??
@@ -228,14 +229,14 @@ export class BackupSeries {
     return { id, unfinished, parent: { prefix, chain, pin, isOld: manifest === undefined } };
   }
 
-  /** An interrupted backup has a draft; one that lost its manifest has none. */
+  /** An interrupted backup has a draft; a backup that lost its manifest has no draft. */
   private async findWithoutDraft(prefixes: readonly string[]): Promise<string | undefined> {
     for (const prefix of prefixes)
       if ((await draftPaths(this.store, prefix)).length === 0) return prefix;
     return undefined;
   }
 
-  /** By the pin, or else by the newest manifest or draft that can be read. */
+  /** Decided by the pin, or else by the newest manifest or draft that can be read. */
   private async hadPassphrase(): Promise<boolean> {
     const snapshots = await this.volumes.listSnapshots(this.volume);
     if (
@@ -259,7 +260,9 @@ export class BackupSeries {
     return !Number.isNaN(ms) && prefix === this.folder.path + idAt(ms);
   }
 
-  /** Without a manifest of version 2, the pin is the one that an earlier release would have. */
+  /**
+   * Without a manifest of version 2, the pin is the pin that an earlier release would have made.
+   */
   private async pinOf(prefix: string): Promise<{ pin: string; manifest?: Manifest }> {
     const manifest = await orDamage(findManifest(this.store, prefix));
     if (isFailure(manifest) || manifest?.version !== 2) return { pin: pinPrefix + idOf(prefix) };
@@ -292,7 +295,7 @@ export class BackupSeries {
     for (const { path } of drafts) await this.store.delete(path);
   }
 
-  /** The next backup or deletion repeats it, so its failure does not change the outcome. */
+  /** The next backup or deletion repeats this work, so a failure does not change the outcome. */
   private async tidy(work: () => Promise<void>): Promise<void> {
     try {
       await work();

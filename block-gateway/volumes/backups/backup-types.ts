@@ -10,12 +10,15 @@ export interface BackupStore {
   has(name: string): Promise<boolean>;
   /** Deleting a missing object succeeds. */
   delete(name: string): Promise<void>;
-  /** The direct children of `folder`, which is empty or ends in a slash. None if it is missing. */
+  /**
+   * The direct children of `folder`, which is empty or ends in a slash. Empty if the folder is
+   * missing.
+   */
   list(folder: string): Promise<readonly BackupEntry[]>;
 }
 
 export interface BackupEntry {
-  /** Without the folder. */
+  /** The name without the folder. */
   readonly name: string;
   /** Absent for a folder. */
   readonly bytes?: number;
@@ -27,13 +30,17 @@ export const backupObjectBytesMax = 10 * 1024 * 1024;
 export interface BackupRecord {
   readonly id: string;
   readonly volume: string;
-  /** The source snapshot. The next incremental backup needs it. */
+  /** The source snapshot. The next incremental backup needs this snapshot. */
   readonly snapshot: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
-  /** The location of its manifest. Backups whose prefixes are in one folder share objects. */
+  /**
+   * The location of the backup's manifest. Backups whose prefixes are in one folder share objects.
+   */
   readonly prefix: string;
-  /** The prefixes of its ancestors, oldest first. Only a backup of version 1 needs them. */
+  /**
+   * The prefixes of the backup's ancestors, oldest first. Only a backup of version 1 needs them.
+   */
   readonly chain: readonly string[];
   readonly objects: number;
   /** Bytes that changed since the parent; all allocated bytes for a full backup. */
@@ -62,7 +69,7 @@ export interface BackupRequest extends Transfer {
   readonly id: string;
   readonly name?: string | undefined;
   readonly volume: string;
-  /** The name that users know, if the head has another. */
+  /** The name that users know, if the head has another name. */
   readonly volumeName?: string | undefined;
   readonly snapshot: string;
   /** What a restore as the original volume needs besides its data. Attachments are their rows. */
@@ -94,7 +101,7 @@ export interface Reading extends Transfer {
 }
 
 export interface RestoreRequest extends Reading {
-  /** The new volume, or with `replace` the one whose content is replaced. */
+  /** The new volume, or with `replace` the volume whose content is replaced. */
   readonly id?: string;
   readonly replace?: Replacement;
   readonly name: string;

@@ -1,11 +1,12 @@
 /**
- * Makes a backup. A deletion removes a manifest before it looks for drafts, so either it sees this
- * backup's draft, or step 2 sees the deletion:
+ * Makes a backup. A deletion removes a manifest before it looks for drafts, so either the deletion
+ * sees this backup's draft, or step 2 sees the deletion:
  *   1. Write a draft, which names the parent's tables and the run.
  *   2. Check that the parent, and the draft whose run is continued, still exist.
  *   3. Send the data.
  *   4. Write the manifest, and check that the draft still exists.
- *   5. Delete the draft. After a failure it stays, so that the next attempt can continue its run.
+ *   5. Delete the draft. After a failure the draft stays, so that the next attempt can continue its
+ *      run.
  */
 import { Failure, isFailure, type Random, randomHex } from '#common';
 import { volumeIdOf } from '../contents/content-row.ts';
@@ -157,7 +158,10 @@ async function begin({ source, request, secrets, random }: Attempt, parent: Pare
   return undefined;
 }
 
-/** Each new snapshot is sent as the changes since the one before it. A known one costs nothing. */
+/**
+ * Each new snapshot is sent as the changes since the previous snapshot. A known snapshot costs
+ * nothing.
+ */
 async function shipPoints(
   { source, request }: Attempt,
   shipment: Shipment,

@@ -27,7 +27,10 @@ const readsInFlightMax = 16;
 const holeBytesMax = 2 ** 30;
 const zeros = Buffer.alloc(chunkBytes);
 
-/** `offset` is a multiple of the chunk size. Holes cost nothing, and equal written zeros. */
+/**
+ * `offset` is a multiple of the chunk size. Holes cost nothing, and have the same result as written
+ * zeros.
+ */
 export async function digestChunks(
   point: ReadOnlyVolume,
   range: { readonly offset: number; readonly end: number },
@@ -70,7 +73,7 @@ function planWindow(
   return { allocated, end };
 }
 
-/** Undefined if its data is damaged or lost. The last chunk is padded with zeros. */
+/** Undefined if the chunk's data is damaged or lost. The last chunk is padded with zeros. */
 async function readChunk(point: ReadOnlyVolume, offset: number): Promise<Buffer | undefined> {
   const data = Buffer.alloc(chunkBytes);
   try {

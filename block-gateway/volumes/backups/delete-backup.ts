@@ -1,7 +1,7 @@
 /**
- * Deletes backups without a lock, while others may be made or deleted (see `backup.ts`):
+ * Deletes backups without a lock, while other backups may be made or deleted (see `backup.ts`):
  *   1. Delete the backup's drafts, and then its manifest.
- *   2. List the shared objects. One that is written later is no candidate.
+ *   2. List the shared objects. An object that is written later is not a candidate.
  *   3. Read all drafts and manifests, until two passes agree.
  *   4. Delete the candidates that none of them needs.
  */
@@ -28,7 +28,7 @@ const deletionsAtOnce = 8;
 const candidatesMax = 20_000;
 const passesMax = 8;
 
-/** Idempotent. The caller must ensure that no backup of version 1 builds on it. */
+/** Idempotent. The caller must ensure that no backup of version 1 builds on this backup. */
 export async function deleteBackup(request: {
   readonly record: Pick<BackupRecord, 'prefix'>;
   readonly store: BackupStore;
@@ -53,7 +53,7 @@ export async function forgetBackup(store: BackupStore, prefix: string): Promise<
 
 /**
  * Keeps whatever a damaged backup might need. With `isLazy` it reads no table or index while every
- * table is in use, and what an interrupted backup has left waits until one is not.
+ * table is in use, and what an interrupted backup has left waits until a table is unused.
  */
 export async function collectGarbage(folder: BackupFolder, isLazy = false): Promise<Freed> {
   let freedBytes = 0;
@@ -90,7 +90,7 @@ const obstacleOf = ({ facts }: Failure): string =>
 
 async function* candidatesIn(folder: BackupFolder): AsyncIterable<Map<Area, BackupEntry[]>> {
   let [batch, count] = [new Map<Area, BackupEntry[]>(), 0];
-  // Tables go last, so that an interrupted deletion leaves one that is unused.
+  // Tables go last, so that an interrupted deletion leaves an unused table.
   for (const area of (await folder.areas()).sort()) {
     const entries = await folder.store.list(folder.pathOf(area, ''));
     batch.set(

@@ -8,13 +8,13 @@ import { type AnyManifest, findManifest, keyIdOf } from './stored/manifest.ts';
 import { decodeBackupRecord } from './version-1/chain-format.ts';
 
 export interface ListedBackup {
-  /** Its prefix, by which the other calls name it. */
+  /** The backup's prefix, by which the other calls name the backup. */
   readonly backup: string;
   readonly volume: string;
   readonly id: string;
   /** `damaged` concerns only the manifest. The other fields need `complete`. */
   readonly state: 'complete' | 'unfinished' | 'damaged';
-  /** A verification has found that some of its data is damaged. The rest can be read. */
+  /** A verification has found that some of the backup's data is damaged. The rest can be read. */
   readonly hasDamage?: true;
   readonly name?: string;
   readonly volumeName?: string;
@@ -25,7 +25,7 @@ export interface ListedBackup {
   readonly shippedBytes?: number;
   readonly keyId?: string;
   readonly hasPassphrase?: boolean;
-  /** For a backup of version 1: those that it cannot be restored without. */
+  /** For a backup of version 1: the backups that its restore needs. */
   readonly needs?: readonly string[];
 }
 

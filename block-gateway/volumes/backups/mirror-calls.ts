@@ -24,7 +24,7 @@ export interface ReadBatch extends ChangeBatch {
 
 export interface ChangesRequest {
   readonly snapshot: string;
-  /** Without it, all data counts as changed. */
+  /** If undefined, all data counts as changed. */
   readonly since: string | undefined;
   readonly fromOffset: number;
 }

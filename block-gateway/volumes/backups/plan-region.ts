@@ -17,7 +17,7 @@ const keptPacksMax = 512;
 const pieceSectorsMax = 2048;
 const runsMax = 4096;
 
-/** Groups ascending ranges by region, and joins those that touch. */
+/** Groups ascending ranges by region, and joins adjacent ranges. */
 export async function* inRegions(
   ranges: AsyncIterable<ChangedRange> | Iterable<ChangedRange>,
 ): AsyncIterable<[region: number, changes: Change[]]> {
@@ -52,8 +52,9 @@ export function allocationIn(volume: ReadOnlyVolume, region: number): Span[] {
 }
 
 /**
- * The packs whose remaining data is sent again, so that deleting older backups frees them: those
- * that are less than half in use, up to the amount of the change, and the smallest of too many.
+ * The packs whose remaining data is sent again, so that deleting older backups frees them: the
+ * packs that are less than half in use, up to the amount of the change, and the smallest packs if
+ * there are too many.
  */
 export function planRepacking(
   packs: ReadonlyMap<Pack, readonly Span[]>,

@@ -51,7 +51,7 @@ export async function restoreOriginal(
   if (writable.length > 0) await invalidateHolding({ tables }, id, writable);
 }
 
-/** They apply once the volume is whole, so that its history has no half-restored state. */
+/** The settings apply once the volume is whole, so that its history has no half-restored state. */
 export function originalSettings({ settings }: Manifest, clock: Clock): Partial<VolumeHead> {
   const { sealed, mirror, retentionS, qos } = settings;
   return {

@@ -50,9 +50,9 @@ interface Region {
 /** Every inherited pack is read once in this many backups. */
 const rereadGenerations = 32;
 const regionsInFlightMax = 4;
-/** Of a region that was written in scattered blocks. */
+/** The memory for the index of a region that was written in scattered blocks. */
 const indexBytes = 4 * 2 ** 20;
-/** Of all regions together. */
+/** The limit for all regions together. */
 const packsInFlightMax = 4;
 /** A pack is held as it was read, compressed, encrypted and framed. */
 const packCopies = 6;
@@ -63,7 +63,7 @@ export function savedPointOf({ volume, pin }: OpenPoint, tables: readonly string
   return { snapshot, name, sizeBytes, dataBytes: volume.liveBytes, pinnedUs, expiresUs, tables };
 }
 
-/** The changed regions, and then the others of `all`. */
+/** The changed regions, and then the other regions of `all`. */
 async function* withUnchanged(changed: AsyncIterable<[number, Change[]]>, all: Iterable<number>) {
   const others = new Set(all);
   for await (const region of changed) {
@@ -85,11 +85,11 @@ export class Shipment {
     inFlightMax: packsInFlightMax,
     waitingMax: regionsInFlightMax * packsInFlightMax,
   });
-  /** Whether each pack that was read is sound. Snapshots share most of theirs. */
+  /** Whether each pack that was read is sound. Snapshots share most of their packs. */
   private readonly verdicts = new Map<string, boolean>();
   /** By region, the volume's size and the index that was last checked or written. */
   private readonly settled = new Map<number, string>();
-  /** Of the last snapshot, from which the next one usually starts. */
+  /** The tables of the last snapshot, from which the next snapshot usually starts. */
   private last: { readonly tables: string; readonly regions: Regions } | undefined;
 
   constructor(parts: ShipmentParts) {
@@ -174,8 +174,8 @@ export class Shipment {
     const { folder, generation } = this.parts;
     const path = folder.pathOf(number, name);
     if (!(present?.has(name) ?? (await folder.store.has(path)))) return false;
-    const turn = Number.parseInt(name.slice(runLength + 1, runLength + 3), 16);
-    if ((turn + generation) % rereadGenerations !== 0) return true;
+    const offset = Number.parseInt(name.slice(runLength + 1, runLength + 3), 16);
+    if ((offset + generation) % rereadGenerations !== 0) return true;
     if (!this.verdicts.has(path))
       this.verdicts.set(path, !isFailure(await orDamage(folder.read(number, name, () => {}))));
     return this.verdicts.get(path) === true;

@@ -14,7 +14,7 @@ import { restoreChain } from './version-1/restore-chain.ts';
 
 export interface Verifying extends Reading, ReaderParts {
   readonly manifest: AnyManifest;
-  /** Roughly how much data to read. Without it, and for version 1, all is read. */
+  /** Roughly how much data to read. If absent, and for version 1, all is read. */
   readonly sampleBytes?: number | undefined;
   readonly source: BackupSource | undefined;
   readonly random: Random;
@@ -33,7 +33,7 @@ export async function verifyBackup(request: Verifying): Promise<void> {
   const reader = await BackupReader.open(request, manifest, request);
   const select = sampling(request, reader.folder);
   for (const saved of pointsOf(manifest).reverse()) {
-    // The backup of a damaged volume must still be verifiable. It is then not compared.
+    // The backup of a damaged volume must still be verifiable. The backup is then not compared.
     const found = source && (await unlessDamaged(source.open(saved.snapshot)));
     try {
       const point = found?.pin.createdUs === saved.pinnedUs ? found : undefined;

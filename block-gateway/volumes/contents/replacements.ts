@@ -1,8 +1,8 @@
 /**
  * Replaces the content of a volume:
  *   1. The content row names the new content, so that deleting the volume finds it.
- *   2. The new content is built beside the old one, which stays in use.
- *   3. One compare-and-set makes it current. The old content is retained.
+ *   2. The new content is built beside the old content, which stays in use.
+ *   3. One compare-and-set makes the new content current. The old content is retained.
  *   4. The caller settles the replacement, which deletes either content and keeps the other.
  *
  * Every step is idempotent, also for a controller that resumes after its successor finished.
@@ -45,7 +45,9 @@ export class Replacements {
     this.parts = parts;
   }
 
-  /** Steps 1 to 3. A volume that has no content, because its creation failed, gets one. */
+  /**
+   * Steps 1 to 3. A volume that has no content, because its creation failed, gets the new content.
+   */
   async replace(
     volumeId: string | undefined,
     replacement: Replacement,
@@ -75,7 +77,7 @@ export class Replacements {
     await this.deleteRetired(volumeId);
   }
 
-  /** Deletes all contents except the current one, as part of the volume's deletion. */
+  /** Deletes all contents except the current content, as part of the volume's deletion. */
   async deleteSpares(volumeId: string): Promise<void> {
     if ((await findContents(this.parts.tables, volumeId)) === undefined) return;
     await this.change(volumeId, withoutSpares);
@@ -165,7 +167,7 @@ export class Replacements {
     if (![current, next, previous].includes(id)) await this.deleteContent(volumeId, id);
   }
 
-  /** Also deletes its snapshots. Clones keep the segments that they share. */
+  /** Also deletes the content's snapshots. Clones keep the segments that they share. */
   private async deleteContent(volumeId: string, id: string): Promise<void> {
     const { tables, points, held } = this.parts;
     const head = await findHead(tables, id);

@@ -40,7 +40,7 @@ export function undone(contents: Contents, id: string): Contents {
   return previous === id || contents.ended.includes(id) ? contents : retire(contents, id);
 }
 
-/** Retires all contents except the current one. */
+/** Retires all contents except the current content. */
 export function withoutSpares(contents: Contents): Contents {
   const { next, previous, ...rest } = contents;
   const spares = [next, previous].filter((id) => id !== undefined);

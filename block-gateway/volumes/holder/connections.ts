@@ -1,6 +1,6 @@
 /**
- * The NBD connections at this gateway that prevent a volume's deletion, read-only ones included.
- * Guests are left out: the volume and compute services record their attachments.
+ * The NBD connections at this gateway that prevent a volume's deletion, read-only connections
+ * included. Guests are left out: the volume and compute services record their attachments.
  */
 import { Failure } from '#common';
 import { missingVolume } from '../../engine/head/head-row.ts';
@@ -14,7 +14,7 @@ export class Connections {
   /** One entry for each deletion in progress. */
   private readonly deletions = new Set<{ readonly volume: string }>();
 
-  /** Returns the function that removes it, which may be called repeatedly. */
+  /** Returns the function that removes the connection, which may be called repeatedly. */
   add(volume: string): () => void {
     if ([...this.deletions].some((one) => one.volume === volume)) throw missingVolume(volume);
     const connection = {};
@@ -29,7 +29,7 @@ export class Connections {
     return volumes.filter((volume) => this.open.has(volume));
   }
 
-  /** Fails if the volume has a connection, and admits none until `remove` completes. */
+  /** Fails if the volume has a connection, and admits no connection until `remove` completes. */
   async whileUnconnected(volume: string, remove: () => Promise<void>): Promise<void> {
     if (this.open.has(volume)) throw connectedFailure(volume);
     const deletion = { volume };

@@ -48,7 +48,10 @@ export interface VolumeClient {
 export interface Movable extends VolumeControl, VolumeSeat {
   /** Waits for a move to end, and learns what the connections have done in a worker. */
   refresh(): Promise<void>;
-  /** Returns it to this thread. It stays while it has a client that `serve` was not told of. */
+  /**
+   * Moves the volume back to this thread. The volume stays while it has a client that `serve` was
+   * not told of.
+   */
   recall(): Promise<Volume>;
   serve(client: VolumeClient): void;
 }

@@ -37,7 +37,8 @@ const writersRow = Compile(
 
 export async function readHolding(tables: Tables, volume: string): Promise<Holding> {
   const get = (name: RowName) => tables.get(refOf(volume, name), { body: true });
-  // In this order, since a change stores the holders before it deletes the writers.
+  // The rows are read in this order, since a change stores the holders before it deletes the
+  // writers.
   const writers = await get('writers');
   return withWriters(decode(await get('holders')), writers);
 }
@@ -69,7 +70,10 @@ export async function deleteHolding(tables: Tables, volume: string): Promise<voi
 
 type RowName = 'holders' | 'writers';
 
-/** Not a table of its own, which would stop the garbage collection of earlier releases. */
+/**
+ * These rows have no table of their own, which would stop the garbage collection of earlier
+ * releases.
+ */
 function refOf(volume: string, name: RowName): RowRef {
   return { table: attachmentTable, partition: `${volume}/${name}`, sort: name };
 }

@@ -11,11 +11,17 @@ export const holderSchema = Type.Object({
   /** The volume's generation when the hold began. */
   generation: Type.Integer(),
   sinceUs: Type.Integer(),
-  /** Its attachment is multiattach. */
+  /** The holder's attachment is multiattach. */
   isShared: Type.Boolean(),
-  /** Where its client last began to write. Only that gateway records the client's end. */
+  /**
+   * The gateway at which the holder's client last began to write. Only that gateway records the
+   * client's end.
+   */
   gateway: Type.String(),
-  /** Its client ended the connection without DISC: a crash, or an idle client's broken tunnel. */
+  /**
+   * The holder's client ended the connection without DISC: a crash, or an idle client's broken
+   * tunnel.
+   */
   hasHungUp: Type.Boolean(),
 });
 
@@ -73,7 +79,7 @@ export const without = (holding: Holding, attachment: string): Holding => ({
   fenced: holding.fenced.filter((one) => one !== attachment),
 });
 
-/** `generation` is that of a taker's secret, and undefined for any other. */
+/** `generation` is the generation of a taker's secret, and undefined for any other secret. */
 export const holds = ({ holders }: Holding, attachment: string, generation: number | undefined) =>
   holders.some(
     (one) =>

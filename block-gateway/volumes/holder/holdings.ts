@@ -85,7 +85,7 @@ export class Holdings {
     return (await this.observe(volume)).seen;
   }
 
-  /** The holders other than servers, and the connected clients that could become one. */
+  /** The holders other than servers, and the connected clients that could become holders. */
   async writers(volume: string): Promise<VolumeWriter[]> {
     const { seen, others } = await this.observe(volume);
     return [...seen.holders.filter(({ kind }) => kind !== 'server').map(writerOf), ...others];
@@ -109,7 +109,9 @@ export class Holdings {
     return released;
   }
 
-  /** A gateway that misses this reads the row before it serves the next client (`seats.ts`). */
+  /**
+   * A gateway that misses this call reads the row before it serves the next client (`seats.ts`).
+   */
   private async endAccess(volume: string, losers: readonly Holder[], generation: number) {
     for (const { attachment, kind } of losers) {
       // A gateway of release 0.7 knows only the secrets.
@@ -119,8 +121,9 @@ export class Holdings {
   }
 
   /**
-   * Each gateway first stores the ends of its clients. Silence proves no absence, so a caller that
-   * `decides` by one waits until the gateway that has the volume open answers or is replaced.
+   * Each gateway first stores the ends of its clients. A missing answer does not prove that a
+   * client is absent, so with `decides` the call waits until the gateway that has the volume open
+   * answers or is replaced.
    */
   private async observe(volume: string, { decides = false } = {}) {
     const ask = (gateway: HolderCalls) => gateway.activity([volume], undefined);

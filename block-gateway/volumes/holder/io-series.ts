@@ -1,4 +1,4 @@
-/** Turns the samples of all gateways into rates and mean latencies. Pure. */
+/** Converts the samples of all gateways into rates and mean latencies. Pure. */
 import {
   addCounts,
   type IoSample,
@@ -47,7 +47,7 @@ export function ioSeriesOf(
 }
 
 function ratesOf([requests = 0, bytes = 0, ms = 0]: readonly number[], seconds: number): IoRates {
-  // A request that stalled may complete in an interval in which no other began.
+  // A request that stalled may complete in an interval in which no other request began.
   const latencyMs = requests === 0 && ms === 0 ? undefined : ms / Math.max(requests, 1);
   return { perS: requests / seconds, bytesPerS: bytes / seconds, latencyMs };
 }

@@ -23,7 +23,7 @@ export async function readPatiently(
       return await read();
     } catch (error) {
       if (!isBusyOrUnreachable(error)) {
-        // A new holder may have deleted the segment. Then this disconnects the client first.
+        // A new holder may have deleted the segment. `verify` then disconnects the client first.
         await lease.verify();
         throw error;
       }

@@ -35,12 +35,12 @@ export interface VolumeReport {
   readonly durability: Durability;
   /** The oldest readable point in time. Absent without retention. */
   readonly oldestMs: number | undefined;
-  /** Absent while its holder is down, or its map has not been read in time. */
+  /** Absent while the volume's holder is down, or its map has not been read in time. */
   readonly space: Omit<VolumeSpace, 'epoch'> | undefined;
   readonly deletedParents: readonly DeletedParent[];
   readonly connections: readonly VolumeConnection[];
   readonly holding: VolumeHolding;
-  /** Empty if no span was requested, or the volume had no request in it. */
+  /** Empty if no span was requested, or the volume had no request in the span. */
   readonly io: readonly IoPoint[];
 }
 
@@ -49,7 +49,7 @@ export interface VolumeReports {
   readonly volumes: readonly VolumeReport[];
   /** False if a gateway did not answer, so that its clients and their I/O are missing. */
   readonly isComplete: boolean;
-  /** The end of the last interval of `io`, and the length of one. */
+  /** The end of the last interval of `io`, and the length of an interval. */
   readonly untilS: number;
   readonly stepS: number;
 }
@@ -149,7 +149,9 @@ function combine(answers: readonly (GatewayActivity | undefined)[], query?: Traf
   };
 }
 
-/** For a head that no close has measured: a new clone, a revert, or one of an earlier release. */
+/**
+ * For a head that no close has measured: a new clone, a revert, or the head of an earlier release.
+ */
 async function measure(context: EngineContext, head: VolumeHead): Promise<VolumeSpace> {
   const { id, sizeBytes, encryption } = head;
   const pins = new PinSet(await listPins(context.tables, id));

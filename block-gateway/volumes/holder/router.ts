@@ -49,21 +49,27 @@ export interface WriterPolicy {
   admit(writer: NbdWriter): Promise<void>;
   /** Whether the client could continue after this gateway has lost its unflushed writes. */
   outlivesGateway(writer: NbdWriter): boolean;
-  /** Whether it is disconnected when a `replicated` volume fails, to resend to the next holder. */
+  /**
+   * Whether the client is disconnected when a `replicated` volume fails, to resend to the next
+   * holder.
+   */
   mayResend(writer: NbdWriter): boolean;
   readsNeedLease(writer: NbdWriter): boolean;
   mayReadNow(writer: NbdWriter): boolean;
   read(writer: NbdWriter, read: () => Promise<void>): Promise<void>;
 }
 
-/** `head` is the newest that the router has read. */
+/** `head` is the newest head that the router has read. */
 export type HolderCall<T> = (holder: HolderCalls, head: VolumeHead) => Promise<T>;
 
 export interface Router {
   readonly writers: WriterPolicy;
   /** Runs at the holder, or here. An unreachable holder is replaced, unless `whenDown` is set. */
   atHolder<T>(head: VolumeHead, call: HolderCall<T>, whenDown?: HolderCall<T>): Promise<T>;
-  /** Calls this gateway and all others. Undefined stands for each that did not answer in time. */
+  /**
+   * Calls this gateway and all others. Undefined stands for each gateway that did not answer in
+   * time.
+   */
   atEveryGateway<T>(
     call: (gateway: HolderCalls) => Promise<T>,
     limitMs: number,

@@ -2,8 +2,8 @@
  * Applies a volume's holders to the writable connections of the gateway that has it open:
  *   1. Before a connection is served, the row is read, and every connection that has lost its hold
  *      is closed. A former holder therefore never writes after its successor's first request.
- *   2. A taker's connection holds already. A guest's claims the volume at once, and any other at
- *      its first write, which waits for the compare-and-set.
+ *   2. A taker's connection has its hold already. A guest's connection claims the volume at once,
+ *      and any other connection at its first write, which waits for the compare-and-set.
  *   3. The end of an export's or a guest's last writing connection is stored.
  * The steps of one volume run one at a time.
  */
@@ -15,18 +15,24 @@ import { admitted, type Entrant, type Holding, holds, rivalsOf, without } from '
 import { changeHolding, readHolding } from './holding-row.ts';
 import type { WriteRight } from './sessions.ts';
 
-/** `closed` is a DISC. `interrupted` is the gateway's doing, and the client may not notice. */
+/**
+ * `closed` is a DISC. `interrupted` means that the gateway ended the connection, and the client may
+ * not notice.
+ */
 export type ConnectionEnd = 'closed' | 'interrupted' | 'broken';
 
 export interface SeatRequest extends Pick<NbdWriter, 'client' | 'gone' | 'cut'> {
   readonly volume: string;
   readonly attachment: string;
-  /** That of a taker's secret. */
+  /** The generation of a taker's secret. */
   readonly generation: number | undefined;
   readonly isShared: boolean;
-  /** Whether its credentials are still valid. */
+  /** Whether the connection's credentials are still valid. */
   isGranted(): Promise<boolean>;
-  /** A later connection of its attachment has written, so its own end says nothing. */
+  /**
+   * A later connection of the same attachment has written, so the end of this connection changes no
+   * hold.
+   */
   isReplaced(): boolean;
   howItEnded(): Promise<ConnectionEnd>;
 }
@@ -59,7 +65,7 @@ export class Seats {
     return {
       isHeld: () => seat.isHeld,
       isFenced: () => seat.isFenced,
-      // A refusal is final for the connection, whose client has missed another's writes.
+      // A refusal is final for the connection, whose client has missed another client's writes.
       acquire: () => (claim ??= this.claim(seat)),
     };
   }

@@ -1,7 +1,7 @@
 /**
  * Fences the late writes of abandoned NBD connections (../../nbd/DESIGN.md). One secret stands for
- * one client, so the first write of a connection supersedes all earlier ones with that secret.
- * With multi-conn, a client has several live connections, and the rule is narrower:
+ * one client, so the first write of a connection supersedes all earlier connections with that
+ * secret. With multi-conn, a client has several live connections, and the rule is narrower:
  *   1. Connections that are opened before any of them has read or written form one session.
  *   2. A superseded connection may still write what no later session has read or written.
  */
@@ -12,7 +12,7 @@ import { ByteRanges } from './byte-ranges.ts';
 /** Whether a connection's attachment holds the volume (`seats.ts`). */
 export interface WriteRight {
   isHeld(): boolean;
-  /** Its client may have cached data that the volume no longer has. */
+  /** The connection's client may have cached data that the volume no longer has. */
   isFenced(): boolean;
   /** Fails with `denied` if the connection may not write. */
   acquire(): Promise<void>;
@@ -21,7 +21,7 @@ export interface WriteRight {
 export interface Writer {
   readonly volume: { readonly id: string };
   readonly client: NbdClient;
-  /** `ID.NONCE` of its attachment, if it has one. */
+  /** `ID.NONCE` of the connection's attachment, if it has one. */
   readonly credential: string | undefined;
   /** Aborted when the connection has ended. */
   readonly gone: AbortSignal;
@@ -88,12 +88,12 @@ export class SessionConnection {
     this.session = session;
   }
 
-  /** Whether it neither fences another connection nor is fenced, and so needs no shared state. */
+  /** Whether the connection neither fences another nor is fenced, and so needs no shared state. */
   get isIndependent(): boolean {
     return this.session.earlier.size === 0 && !this.isSuperseded && !this.right.isFenced();
   }
 
-  /** It can never write again. */
+  /** The connection can never write again. */
   get isReplaced(): boolean {
     return this.isSuperseded && !this.isMultiConn;
   }
@@ -139,7 +139,7 @@ export class SessionConnection {
     this.noteRead(offset, length);
   }
 
-  /** A plain client stays connected, or it would reconnect and supersede its successor in turn. */
+  /** A plain client stays connected, or it would reconnect and then supersede its successor. */
   private refusal(): Failure {
     const { client, credential, volume, cut } = this.writer;
     const message =

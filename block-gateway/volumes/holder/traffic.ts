@@ -36,7 +36,7 @@ export class Traffic {
   readonly sinceS: number;
   private readonly clock: Clock;
   private readonly entries = new Map<string, Entry>();
-  /** In the order in which they lost their last connection. */
+  /** The volumes, in the order in which they lost their last connection. */
   private readonly unconnected = new Set<string>();
 
   constructor(clock: Clock) {

@@ -138,8 +138,9 @@ async function repairIfHalfLost(blobs: Blobs, id: string, probe: ProbeBlob): Pro
 }
 
 /**
- * The end of the open run's segments that were certainly stored. An upload starts only when all
- * but the last `uploadWindow` are, so a gap before those is a loss. A later one may be in flight.
+ * The end of the open run's segments that were certainly stored. An upload starts only when all but
+ * the last `uploadWindow` segments are stored, so a gap before those segments is a loss. A later
+ * segment may be in flight.
  */
 async function storedEnd(own: string, run: Run, probe: ProbeBlob): Promise<number> {
   let last = run.first - 1;

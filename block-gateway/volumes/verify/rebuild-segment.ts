@@ -40,12 +40,12 @@ export interface Placed {
 }
 
 export interface LostSegment {
-  /** With its cipher. */
+  /** The segment with its cipher. */
   readonly segment: Segment;
   readonly owner: string;
-  /** For each sector of its data, 1 if a stored state may refer to it. */
+  /** For each sector of the segment's data, 1 if a stored state may refer to it. */
   readonly needed: Uint8Array;
-  /** A manifest replays its entries, so no other header will do. */
+  /** A manifest replays the segment's entries, so no other header will do. */
   readonly isReplayed: boolean;
   readonly copies: readonly { readonly read: ReadRanges; readonly extents: readonly Placed[] }[];
 }
@@ -53,7 +53,7 @@ export interface LostSegment {
 const skippableMagic = 0x184d2a50;
 const skippableHeaderBytes = 8;
 
-/** Undefined if the copies lack something that it needs. */
+/** Undefined if the copies lack something that the segment needs. */
 export async function rebuildSegment(
   blobs: Blobs,
   lost: LostSegment,
@@ -71,7 +71,7 @@ export async function rebuildSegment(
   const layout = kept ?? (segment.packed ? undefined : segment);
   for (let block = 0; block * cacheBlockBytes < segment.dataBytes; block++) {
     const place = layout && locateBlock(layout, block);
-    // A device refuses the last byte of a corrupt blob. That of every trailer is 0.
+    // A device refuses the last byte of a corrupt blob. The last byte of every trailer is 0.
     const reading =
       place &&
       read(place.offset, place.storedBytes - 1).then((most) => {
@@ -153,7 +153,8 @@ function shrunk(plain: Buffer, length: number): Buffer | undefined {
 
 /**
  * The cleaner finds live data by comparing the entries with the map. An entry may therefore reach
- * over dead sectors, and those before the first extent get one beyond the end of every volume.
+ * over dead sectors, and the sectors before the first extent get an entry beyond the end of every
+ * volume.
  */
 function newHeader({ segment, owner, copies }: LostSegment, blockEnds: Uint32Array | undefined) {
   const { number, epoch, dataBytes, headerBytes } = segment;

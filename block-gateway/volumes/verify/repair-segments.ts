@@ -26,7 +26,7 @@ import {
   rebuildSegment,
 } from './rebuild-segment.ts';
 
-/** A backup or a mirror. Undefined unless it has the very state of that pin. */
+/** A backup or a mirror. Undefined unless the copy has exactly the state of that pin. */
 export type VolumeCopy = (pin: Pick<Pin, 'id' | 'createdUs'>) => ReadRanges | undefined;
 
 type Parts = Pick<EngineContext, 'tables' | 'blobs' | 'keys'> & { readonly probe: ProbeBlob };
@@ -36,10 +36,10 @@ interface Plan extends LostSegment {
   readonly copies: { readonly read: ReadRanges; readonly extents: Placed[] }[];
 }
 
-/** Their plans take at most 64 KiB each, beside their extents. */
+/** The segments' plans take at most 64 KiB each, beside their extents. */
 const segmentsAtOnce = 1024;
 
-/** Fails unless it has restored at least one. */
+/** Fails unless it has restored at least one segment. */
 export async function repairSegments(parts: Parts, volumeId: string, copy: VolumeCopy) {
   const head = await findCurrentHead(parts.tables, volumeId);
   if (head?.state !== 'ready') throw cannotRebuild(volumeId);
@@ -90,7 +90,7 @@ async function planFromCopy(parts: Parts, { head, copy, tried }: Planning) {
   return plans;
 }
 
-/** Step 2, for one volume. A clone refers only to what a pin of its parent does. */
+/** Step 2, for one volume. A clone refers only to what a pin of its parent refers to. */
 async function markNeeded(parts: Parts, volumeId: string, plans: ReadonlyMap<string, Plan>) {
   const head = await findHead(parts.tables, volumeId);
   if (head === undefined) throw cannotRebuild(volumeId);

@@ -67,7 +67,7 @@ export class VolumeContents {
     ];
   }
 
-  /** Undefined if it is intact or gone. */
+  /** Undefined if the point is intact or gone. */
   async assess(
     volumeId: string,
     point: VolumePoint,
@@ -89,7 +89,7 @@ export class VolumeContents {
     return undefined;
   }
 
-  /** Undefined if the map turns out to be corrupt or missing when it is read. */
+  /** Undefined if the map proves to be corrupt or missing when it is read. */
   private async tryToAssess(content: Content, probe: ProbeBlob): Promise<Assessment | undefined> {
     try {
       return await assessManifest(this.blobs, content, probe);

@@ -31,7 +31,7 @@ export class BackupFolder {
     return `${this.path}data/${area}/${name}`;
   }
 
-  /** The sorted prefixes of its backups, including unfinished ones. */
+  /** The sorted prefixes of the folder's backups, finished or not. */
   async prefixes(): Promise<string[]> {
     return (await this.store.list(this.path))
       .filter(({ name, bytes }) => bytes === undefined && name !== 'data')

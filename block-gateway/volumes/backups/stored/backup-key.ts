@@ -46,7 +46,10 @@ export async function newBackupKey(secrets: Secrets, random: Random): Promise<Ba
 export const needsPassphrase = ({ byPassphrase, keyId }: WrappedKey): boolean =>
   byPassphrase !== undefined && keyId === undefined;
 
-/** Fails if only a passphrase protects the earlier backup, and nothing would protect the next. */
+/**
+ * Fails if only a passphrase protects the earlier backup, and nothing would protect the next
+ * backup.
+ */
 export function checkStaysEncrypted(earlier: WrappedKey, { keyId, passphrase }: Secrets): void {
   if (needsPassphrase(earlier) && keyId === undefined && passphrase === undefined)
     throw passphraseOmitted();

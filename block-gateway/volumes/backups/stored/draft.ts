@@ -9,10 +9,10 @@ import { checkedName } from './data-object.ts';
 import { checkedFields, encodeDocument } from './manifest.ts';
 
 export interface Draft {
-  /** Each attempt has its own. */
+  /** Each attempt has its own draft. */
   readonly path: string;
   readonly run: string;
-  /** Those of the parent. */
+  /** The tables of the parent. */
   readonly tables: readonly string[];
   readonly key: WrappedKey;
 }
@@ -72,8 +72,8 @@ export class OwnDraft {
   }
 
   /**
-   * A renewal goes to a second object. Writing the first again could hide that it had been deleted,
-   * and the backup's objects with it.
+   * A renewal goes to a second object. Writing the first object again could hide that it had been
+   * deleted, and the backup's objects with it.
    */
   async renew(): Promise<void> {
     if (this.clock.monotonicMs() - this.renewedMs < renewalMs) return;

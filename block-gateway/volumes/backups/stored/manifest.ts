@@ -1,4 +1,4 @@
-/** A backup's manifest. It is written last, and the backup exists when it does. */
+/** A backup's manifest. It is written last, and the backup exists once its manifest exists. */
 import { hash } from 'node:crypto';
 import { Failure } from '#common';
 import { Fields, headFailure, type Json, parseObject } from '../../../engine/fields.ts';
@@ -19,7 +19,7 @@ export interface SavedPoint {
   readonly sizeBytes: number;
   /** The allocated bytes. */
   readonly dataBytes: number;
-  /** The pin's own time, which tells it from a later pin with the same ID. */
+  /** The pin's own time, which distinguishes it from a later pin with the same ID. */
   readonly pinnedUs: number;
   readonly expiresUs?: number | undefined;
   readonly tables: readonly string[];
@@ -31,7 +31,9 @@ export interface Manifest extends SavedPoint {
   readonly volumeName: string;
   readonly project: string;
   readonly createdUs: number;
-  /** The prefix of the full backup that it descends from, and the number of steps since. */
+  /**
+   * The prefix of the full backup that this backup descends from, and the number of steps since.
+   */
   readonly base: string;
   readonly generation: number;
   readonly shippedBytes: number;
@@ -42,7 +44,7 @@ export interface Manifest extends SavedPoint {
     readonly retentionS: number;
     readonly qos: VolumeQos;
   };
-  /** By size, and then by age. */
+  /** Sorted by size, and then by age. */
   readonly snapshots: readonly SavedPoint[];
   readonly attachments: readonly string[];
 }

@@ -36,7 +36,7 @@ export const sectorsOf = (spans: readonly Span[]): number =>
 export const byStart = (a: Span, b: Span): number => a.start - b.start;
 export const byPack = (index: RegionIndex) => Map.groupBy(index, ({ pack }) => pack);
 
-/** The parts of `index` outside the ascending spans, of which only those count that `cuts`. */
+/** The parts of `index` outside the ascending spans. A span counts only if `cuts` returns true. */
 export function without<Cut extends Span>(
   index: RegionIndex,
   spans: readonly Cut[],
