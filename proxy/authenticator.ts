@@ -26,7 +26,7 @@ export interface Identity {
   readonly permits?: (line: RequestLine) => boolean;
   /** For a token that an access key obtained: the key's SHA-256, in hexadecimal. */
   readonly accessKeyHash?: string;
-  /** For a token: the user and the credential of its login, if that is known. */
+  /** For a token: the user and the credential of its login, if known. */
   readonly login?: Parent;
   /** Milliseconds since 1970; undefined for keys that do not expire. */
   readonly expiresMs: number | undefined;
@@ -38,7 +38,10 @@ export interface Identity {
   readonly parent?: Identity;
   /** What the credentials and each of `policies` rest on, for keys that this caller creates. */
   readonly grounds?: { readonly ofCredentials: Grounds; readonly ofPolicies: readonly Grounds[] };
-  /** Was appended to the IAM user's or role's name, which another has in this region. */
+  /**
+   * The suffix of an IAM user's or role's name, because another entity has that name in this
+   * region.
+   */
   readonly nameSuffix?: string;
   /** The session policy as JSON, which limits all other permissions. */
   readonly sessionPolicy?: string;
@@ -70,7 +73,9 @@ export interface PasswordSession {
 }
 
 export interface AccessKey {
-  /** Of an IAM key. It differs from that of an earlier key with the same name and secret. */
+  /**
+   * The ID of an IAM key. It differs from the ID of an earlier key with the same name and secret.
+   */
   readonly id?: string;
   /** When IAM generated the secret. A secret that somebody chose may be older than its key. */
   readonly generatedMs?: number;
@@ -91,14 +96,14 @@ export interface OpenId {
     token: string,
     clients: readonly Client[],
   ): Promise<{ readonly client: Client; readonly claims: Readonly<Record<string, unknown>> }>;
-  /** Those with which users log in to the dashboard. */
+  /** The clients with which users log in to the dashboard. */
   signOnClients(): Promise<readonly OpenIdClient[]>;
-  /** By its ID, or by its name in the default domain. */
+  /** Finds a project by its ID, or by its name in the default domain. */
   findProjectId(project: string): Promise<string | undefined>;
 }
 
 export interface NameDirectory {
-  /** Of all domains, enabled or not, and also by the name before a join of regions. */
+  /** Searches all domains, enabled or not, and also by the name before a join of regions. */
   find(
     kind: 'user' | 'project' | 'role',
     name: string,
@@ -108,7 +113,7 @@ export interface NameDirectory {
 }
 
 export interface Authenticator {
-  /** Without it, the names in policies and ACLs are not bound. */
+  /** If absent, the names in policies and ACLs are not bound. */
   readonly names?: NameDirectory | undefined;
   readonly openId?: OpenId | undefined;
   /** `projectUser` is TempAuth's `project:user`. Undefined if the user or the key is wrong. */
@@ -117,7 +122,9 @@ export interface Authenticator {
   validateToken(token: string, line?: RequestLine): Promise<Identity | undefined>;
   /** Undefined for an unknown access key. A cached key is returned synchronously. */
   s3Secret(accessKey: string): AccessKey | undefined | Promise<AccessKey | undefined>;
-  /** Whether a Keystone credential has this access key, even one that cannot be used now. */
+  /**
+   * Whether a Keystone credential has this access key, even a credential that cannot be used now.
+   */
   hasKey?(accessKey: string): Promise<boolean>;
   /** Finds a project by its ID. Absent without a project directory. */
   findOwner?(query: OwnerQuery): Promise<Owner | undefined>;
@@ -144,7 +151,7 @@ export function accountOf(projectId: string): string {
   return `AUTH_${projectId}`;
 }
 
-/** Whether identity may have issued this ID. A reseller can create accounts with any other. */
+/** Whether identity may have issued this ID. A reseller can create accounts with any other ID. */
 export const isProjectId = (id: string): boolean => /^[0-9a-f]{32}$/.test(id);
 
 /** A member of the project whom no policy can name. */

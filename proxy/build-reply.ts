@@ -8,7 +8,7 @@ export function buildReply<R extends Reply>(workBytes: number, handle: () => Pro
   return buildAnswer(handle, { workBytes, bytesOf: ({ body }) => heldBytesOf(body) });
 }
 
-/** A text is held as itself and encoded. A stream reserves its own memory. */
+/** A text is held both as a string and encoded. A stream reserves its own memory. */
 export function heldBytesOf(body: Reply['body']): number {
   if (typeof body === 'string') return 3 * body.length;
   return Buffer.isBuffer(body) ? body.buffer.byteLength : 0;

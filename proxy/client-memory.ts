@@ -5,7 +5,7 @@ import { type Connection, type MemoryBudget, type Transfer, unreadBodyBytesMax }
 import { limitReceivedBytes, limitUnsentBytes } from '#common/system/socket-buffers';
 import type { Exchange } from './exchange.ts';
 
-/** Of an idle connection, in the process and in the kernel. */
+/** The memory of an idle connection, in the process and in the kernel. */
 const plainBytes = 12 * 1024;
 const tlsBytes = 48 * 1024;
 const unsentBytesMax = 64 * 1024;
@@ -13,7 +13,7 @@ const drainedBytesMax = 128 * 1024;
 
 const connections = new WeakMap<Socket, Connection>();
 
-/** Call it last, so that a connection that does not fit reaches no other listener. */
+/** Call this last, so that a connection that does not fit reaches no other listener. */
 export function countConnections(server: Server, memory: MemoryBudget): void {
   const bytes = server instanceof TlsServer ? tlsBytes : plainBytes;
   const listeners = server.listeners('connection');
@@ -42,7 +42,7 @@ export class RequestMemory {
     const { peer, body } = exchange;
     this.socket = socket;
     this.transfer = memory.begin(`address ${peer?.remoteAddress ?? ''}`);
-    // A TLS socket wraps the one that was accepted.
+    // A TLS socket wraps the socket that was accepted.
     const connection = connections.get(Reflect.get(socket, '_parent') ?? socket);
     if (connection !== undefined) {
       // Until its sender is known, a request must not keep other clients from connecting.
@@ -62,7 +62,9 @@ export class RequestMemory {
     return this.transfer.run(work);
   }
 
-  /** For a response before the end of the body. Swift's bulk requests are refused with 200. */
+  /**
+   * Called for a response before the end of the body. Swift's bulk requests are refused with 200.
+   */
   drain(isRefused: boolean): void {
     // The kernel enlarges the buffer of a socket that is read quickly.
     if (this.transfer.isScarce) this.unlimit = limitReceivedBytes(this.socket, drainedBytesMax);

@@ -1,6 +1,7 @@
 /**
- * A handler sees only the headers, parameters and form fields that its route declares. Reading
- * another one is a bug, whether or not the request has it, so any test of the handler finds it.
+ * A handler sees only the headers, parameters and form fields that its route declares. Reading any
+ * other input is a bug, whether or not the request has that input, so any test of the handler finds
+ * the bug.
  */
 import { assert } from '#common';
 

@@ -41,11 +41,13 @@ export interface Exchange extends Sent {
   admit?(arrival: Arrival): Ticket | Promise<Ticket>;
   /** Keeps the connection from being closed for room. False if the tenant has too many. */
   keepConnection?(tenant: string): boolean;
-  /** Call it while a rate limit holds the request up, so that its client goes on waiting. */
+  /** Call this while a rate limit holds the request up, so that its client goes on waiting. */
   keepAlive?(): void;
   /** Set by Swift, and shared with subrequests. */
   ticket?: Ticket | undefined;
-  /** How long it has waited for its tenant's queue and rate limits. Absent if it has not. */
+  /**
+   * How long the request has waited for its tenant's queue and rate limits. Absent if it has not.
+   */
   queuedMs?: number;
   /** Set by Swift's dispatcher. Throws for a header that the route does not declare. */
   readonly checkHeader?: (name: string) => void;
@@ -62,9 +64,9 @@ export interface Trace extends AccessTrace {
   deletions?: Deletion[];
   /** The call of IAM or STS, which are all one `operation`. */
   queryAction?: string;
-  /** Settles when work has ended that goes on if the client leaves. It never rejects. */
+  /** Settles at the end of work that continues after the client leaves. It never rejects. */
   work?: Promise<unknown>;
-  /** Set by Swift, whose subrequests may have another. */
+  /** Set by Swift, whose subrequests may have another method. */
   method?: string;
   caller?:
     | {

@@ -117,7 +117,7 @@ export async function listenHttp(
     serverFactory,
     logger: false,
     exposeHeadRoutes: false,
-    // The router sees a single path. The real one stays in `originalUrl`.
+    // The router sees a single path. The real path stays in `originalUrl`.
     rewriteUrl: () => '/',
     genReqId: () => '',
     forceCloseConnections: false,
@@ -259,7 +259,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
   };
 }
 
-/** Load balancers send these without end, so they are no activity. */
+/** Load balancers send health checks continually, so they do not count as activity. */
 const isHealthCheck = (url: string) => url === '/healthcheck' || url.startsWith('/minio/health/');
 
 function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer {
@@ -359,7 +359,7 @@ function isAnswering(socket: Socket): boolean {
   return current !== undefined && !current.writableFinished;
 }
 
-/** Sockets handed to Node's parser with a request pipelined behind an unanswered one. */
+/** Sockets handed to Node's parser with a request pipelined behind an unanswered request. */
 const behind = new WeakSet<Socket>();
 
 const refused = new WeakSet<Socket>();
@@ -383,7 +383,7 @@ function refuseGarbage(
     return;
   }
   if (current === undefined && behind.has(socket)) {
-    // Likewise if the fast path read that request.
+    // The same applies if the fast path read that request.
     socket.destroySoon();
     return;
   }

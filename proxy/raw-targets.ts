@@ -154,7 +154,7 @@ export function isReencoded(socket: object): boolean {
   return takenOver.has(socket);
 }
 
-/** Removes the socket's listeners, except those that clean up after it. */
+/** Removes the socket's listeners, except the listeners that clean up after its close. */
 function takeOver(socket: Socket): void {
   // Adding a data listener makes Node's parser release the handle that it reads directly.
   socket.on('data', () => undefined);

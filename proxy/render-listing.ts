@@ -1,6 +1,6 @@
 /**
  * Renders the entries of a listing into reused memory, as a long loop. A few entries are encoded at
- * a time: flattening one string of all costs twice as much.
+ * a time: flattening one string of all entries costs twice as much.
  */
 import { Buffer } from 'node:buffer';
 import { type Clock, Filling, giveBack, LentBuffers, visitInLongLoop } from '#common';

@@ -23,7 +23,7 @@ export interface SendOptions {
 
 /** A larger body keeps its request's memory until it is sent, and so needs the idle timeout. */
 const wholeBytesMax = 65_536;
-/** An unread rest of the body up to this size is drained. A larger one closes the connection. */
+/** An unread rest of the body up to this size is drained. A larger rest closes the connection. */
 const drainBytesMax = 262_144;
 /** The idle and total time limits for draining a client that is still sending. */
 const lingerIdleMs = 2_000;

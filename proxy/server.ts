@@ -49,7 +49,7 @@ import { counted, type TrafficCounts } from './traffic.ts';
 
 export interface ObjectListenerOptions {
   readonly address: Address;
-  /** Without it, websites have only host names. */
+  /** If absent, websites have only host names. */
   readonly firstSitePort?: number | undefined;
   readonly objects: ObjectService;
   readonly authenticator: Authenticator;
@@ -70,7 +70,7 @@ export interface ObjectListenerOptions {
   readonly net?: Net | undefined;
   readonly workers?: ListenerWorkers | undefined;
   readonly isNodeOnly?: boolean;
-  /** That of the worker's other listener, so that a tenant has one queue for both APIs. */
+  /** The admission of the worker's other listener, so that a tenant has one queue for both APIs. */
   readonly admission?: Admission;
 }
 
@@ -93,7 +93,7 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly swift: SwiftSettings;
   /** While true, another API node applies lifecycle rules and writes inventories. */
   readonly isPaused?: () => boolean;
-  /** The program's, for `mc admin info`. */
+  /** The program's version, for `mc admin info`. */
   readonly version?: string;
   /** The cluster secret, which encrypts session tokens and IAM keys. IAM and STS require it. */
   readonly secret?: MasterSecret;
@@ -101,13 +101,13 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly sessionKey?: () => string | undefined;
   /** The process's counter of changes to IAM, which empties the caches of all workers. */
   readonly iamChanges?: Int32Array;
-  /** Gets the handler before the port opens, which waits for it. */
+  /** Gets the handler before the port opens, which waits for this call. */
   readonly prepare?: (handler: Handler) => Promise<void>;
 }
 
 export interface SwiftListenerOptions extends ObjectListenerOptions {
   readonly swift: SwiftSettings;
-  /** That of the S3 listener, which must close after this one. */
+  /** The notifier of the S3 listener, which must close after this listener. */
   readonly notifier?: Notifier;
   /** While true, another API node deletes expired objects and deleted accounts. */
   readonly isPaused?: () => boolean;

@@ -15,7 +15,7 @@ type Counting = { -readonly [Name in keyof Traffic]: Traffic[Name] };
 export type TrafficByContainer = ReadonlyMap<string, ReadonlyMap<string, Traffic>>;
 
 export class TrafficCounts {
-  /** Since the start; `take` does not reset it. */
+  /** The totals since the start, which `take` does not reset. */
   readonly total = { incomingBytes: 0, outgoingBytes: 0 };
   private accounts = new Map<string, Map<string, Counting>>();
 

@@ -9,7 +9,7 @@ export const heldBytesMax = 65_536;
 export abstract class WireBody extends HeldBody {
   /** The time spent waiting for the client to send this body, and to read the response. */
   clientMs = 0;
-  /** Of the response's body. */
+  /** The sent bytes of the response's body. */
   sentBytes = 0;
   private readonly clock: Clock;
   private readonly idleMs: number;

@@ -12,9 +12,9 @@ export async function loadAccountState(
 ): Promise<void> {
   const { accountStates } = caller;
   if (accountStates === undefined || accountStates.has(account)) return;
-  // A project's own credentials end with it.
+  // A project's own credentials end with the project.
   if (isOwnAccount(caller, account) || isReseller(caller)) return;
-  // S3's rules have only the default reseller prefix, but it reaches the containers of any.
+  // S3's rules have only the default reseller prefix, but S3 reaches the containers of any prefix.
   const id = projectOf(caller, account) ?? account.slice(account.lastIndexOf('_') + 1);
   accountStates.set(account, {
     isDisabled: await isProjectDisabled(directory, id),

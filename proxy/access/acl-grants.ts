@@ -27,7 +27,7 @@ export interface AclRequest {
 
 interface Limits {
   readonly ignoresPublic: boolean;
-  /** Whether a version may be another than the current one. */
+  /** Whether a version may be other than the current version. */
   readonly hasVersions: boolean;
 }
 

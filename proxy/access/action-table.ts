@@ -1,4 +1,6 @@
-/** The actions that each role and each kind of ACL entry allows. Policies name their own. */
+/**
+ * The actions that each role and each kind of ACL entry allows. Policies name their own actions.
+ */
 
 export type Action = `${'s3' | 'swift' | 'iam' | 'sts' | 'admin' | 'volume'}:${string}`;
 

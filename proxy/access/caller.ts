@@ -18,7 +18,7 @@ export interface Principal {
   readonly issuer?: string;
   readonly trace?: AccessTrace | undefined;
   conditions(resource: Resource): Conditions;
-  /** Shared by a request's decisions on buckets, so that a bulk request has only one. */
+  /** Shared by a request's decisions on buckets, so that a bulk request has only one budget. */
   budget?(): MatchBudget | undefined;
 }
 
@@ -29,28 +29,30 @@ export interface Refusal {
   readonly decision: Decision;
 }
 
-/** What the decisions on a request leave for administrators. It never reaches the response. */
+/**
+ * What the decisions on a request leave for administrators. The trace never reaches the response.
+ */
 export interface AccessTrace {
   /** What the request addresses. */
   bucket?: string | undefined;
   object?: string | undefined;
-  /** The further objects on which it was allowed to act. */
+  /** The further objects on which the request was allowed to act. */
   others?: [action: string, bucket: string, object: string][];
-  /** The account of `bucket`, if the request names it, and in the end its owner. */
+  /** The account of `bucket`, if the request names it, and in the end the bucket's owner. */
   account?: string | undefined;
-  /** It was allowed to do something there. */
+  /** The request was allowed some action in that account. */
   isAllowed?: true;
   /** Called when `isAllowed` is first set. */
   onAllowed?: (() => void) | undefined;
-  /** A signature admitted it, in place of an identity. */
+  /** A signature admitted the request, in place of an identity. */
   isGranted?: true;
-  /** The last one. */
+  /** The last refusal. */
   refusal?: Refusal;
   /** Why credentials were rejected, where the response must not say. */
   cause?: string;
 }
 
-/** Whoever set a signing key. If that is unknown, any user of the project may have. */
+/** Whoever set a signing key. If that is unknown, any user of the project may have set it. */
 export type Signer = Identity | 'any user';
 
 /** Access granted by the request itself, such as by a signature. It replaces all other rights. */
@@ -60,7 +62,7 @@ export interface Grant {
   readonly container?: string;
   /** For a prefix-based temporary URL. Static web listings are limited to this prefix. */
   readonly prefix?: string;
-  /** For a temporary URL or a form. */
+  /** Set for a temporary URL or a form. */
   readonly signer?: Signer;
   /** Whether the bucket has ended this link. Asked for every bucket that the request reaches. */
   isEndedFor?(bucket: Container): boolean;
@@ -72,7 +74,7 @@ export interface Grant {
 export interface Sent {
   /** Lower-case names; values as bytes (latin1). */
   readonly headers: IncomingHttpHeaders;
-  /** The client: the other end of the connection, or the one that a trusted proxy names. */
+  /** The client: the other end of the connection, or the address that a trusted proxy names. */
   readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
   readonly secure: boolean;
   /** The account and container, set once the path is parsed. */
@@ -103,9 +105,9 @@ export interface Caller {
 }
 
 export interface AccountState {
-  /** Its project is disabled or deleted. */
+  /** The account's project is disabled or deleted. */
   readonly isDisabled: boolean;
-  /** Outside the default domain, so names in its ACLs never match. */
+  /** The account is outside the default domain, so names in its ACLs never match. */
   readonly isNameless: boolean;
 }
 

@@ -19,11 +19,13 @@ interface Declaration {
   readonly actions: readonly Action[];
   /** Needed for every key under the prefix. */
   readonly onObjects?: readonly Action[];
-  /** What the work does to objects. A Deny for any key under the prefix refuses it. */
+  /** What the work does to objects. A Deny for any key under the prefix refuses the request. */
   readonly unlessDenied?: readonly Action[];
 }
 
-/** A restore writes any key, so it is for those who could change the policy to allow that. */
+/**
+ * A restore writes any key, so it is only for callers who could change the policy to allow that.
+ */
 const restoring = [
   's3:ListBucketVersions',
   's3:PutBucketPolicy',
@@ -41,7 +43,7 @@ const opening = ['s3:PutBucketAcl', 's3:PutBucketPublicAccessBlock'] as const;
 const reading = ['s3:GetObject', 's3:GetObjectVersion'] as const;
 
 const declarations = {
-  // How well an object compresses tells of its content.
+  // How well an object compresses reveals something of its content.
   'show-saving': { actions: [], onObjects: reading, unlessDenied: reading },
   'list-versions': { actions: ['s3:ListBucketVersions'] },
   // The list shows what the bucket policy and the project's IAM policies say.

@@ -93,7 +93,10 @@ function keepsPolicy(caller: Caller, { action, resource: { bucket } }: Question)
   );
 }
 
-/** What the caller may do in its own project, which is the most that a grant to it passes on. */
+/**
+ * What the caller may do in its own project, which is the most that a grant to that project passes
+ * on.
+ */
 function findOwnPermission(caller: Caller, action: Action, found: Findings): Reason | undefined {
   const { projectId, policies } = caller.identity ?? {};
   if (policies !== undefined) return found.byIdentity;
@@ -140,7 +143,10 @@ function findGrant(caller: Caller, question: Question, found: Findings): Decisio
   return refuse(whyNoAclGrant(request));
 }
 
-/** The request is anonymous to policies, and a Deny of whoever may have signed it applies too. */
+/**
+ * The request is anonymous to policies, and a Deny of whoever may have signed the request applies
+ * too.
+ */
 function decideSigned(
   principal: Principal,
   grant: Grant,

@@ -15,9 +15,12 @@ export interface AddressedObject {
 export type Conditions = (key: string) => readonly string[] | undefined;
 
 export interface Resource {
-  /** The account that owns it. */
+  /** The account that owns the resource. */
   readonly account: string;
-  /** Its policy and ACLs apply. Absent for the account, and for a bucket that does not exist. */
+  /**
+   * The bucket whose policy and ACLs apply. Absent for the account, and for a bucket that does not
+   * exist.
+   */
   readonly bucket?: Container | undefined;
   readonly object?: AddressedObject | undefined;
   /** The request creates the object, so its tags and ACL are part of the upload. */
@@ -26,7 +29,7 @@ export interface Resource {
   readonly reveals?: { readonly action: Action; readonly key: string } | undefined;
   /** Without `bucket`. By default all buckets. */
   readonly arn?: string;
-  /** `arn` stands for all resources that start with it. */
+  /** `arn` stands for all resources that start with that text. */
   readonly isPrefix?: boolean;
   /** The trust policy of a role that is to be assumed. */
   readonly trust?: string;

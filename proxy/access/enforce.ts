@@ -39,7 +39,7 @@ function noteObject(trace: AccessTrace, action: Action, { bucket, object }: Reso
 export const isAllowed = (principal: Principal, action: Action, resource: Resource): boolean =>
   enforce(principal, action, resource).effect === 'allow';
 
-/** For an action that needs no Allow. Only an explicit Deny refuses it. */
+/** For an action that needs no Allow. Only an explicit Deny refuses the action. */
 export function isDenied(principal: Principal, action: Action, resource: Resource): boolean {
   const decision = decide(principal, action, resource);
   const { trace, caller } = principal;

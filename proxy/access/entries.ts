@@ -32,7 +32,7 @@ export function entryMatchesCaller(
     if (isOwnAccount(caller, grant)) return isOwner(caller, grant);
     const isProject = isOwnProject(caller, grant) && isHolder(holders, grant, identity.projectId);
     if (isProject && namesCount(caller, account)) return true;
-    // Every project has the same role names, so a role counts only in the container's own.
+    // Every project has the same role names, so a role counts only in the container's own project.
     const role = grant.toLowerCase();
     const isHeld = identity.roles.some((held) => held.toLowerCase() === role);
     return isHeld && isOwnAccount(caller, account);

@@ -56,7 +56,7 @@ export class PolicySearch {
   private readonly effort: MatchBudget;
   private readonly found: Findings = { allowingPolicies: [], isOutsideSession: false };
 
-  /** `identity` is the caller's, or one in its chain of origins. */
+  /** `identity` is the caller's identity, or an identity in its chain of origins. */
   constructor(question: Question, identity: Identity | undefined) {
     const { principal, action, resource } = question;
     const { bucket, object, isPrefix, isNew, reveals } = resource;
@@ -156,8 +156,9 @@ export class PolicySearch {
   }
 
   /**
-   * Whoever knows a signing key can act anonymously. So it is withheld from a caller to whom a Deny
-   * may apply, on any object and in any circumstances, that does not apply to anonymous requests.
+   * Whoever knows a signing key can act anonymously. So the key is withheld from a caller to whom a
+   * Deny may apply, on any object and in any circumstances, that does not apply to anonymous
+   * requests.
    */
   private searchEscapedDeny(statements: readonly Statement[]): void {
     const { resource: bucket, context } = this.request;
@@ -185,7 +186,7 @@ export class PolicySearch {
   }
 }
 
-/** The conditions of the same request, had another identity made it. */
+/** The conditions of the same request, as if another identity had made it. */
 function conditionsAs(identity: Identity | undefined, conditions: Conditions): Conditions {
   const source = {
     caller: identity && { identity, accessKey: '', account: '' },

@@ -25,7 +25,7 @@ function cached(parse: (text: string) => readonly Statement[]) {
   };
 }
 
-/** Of an identity's or a session's policy. */
+/** The statements of an identity's or a session's policy. */
 export const statementsOf = cached((text) => parsePolicy(text, {}));
 
 /** A trust policy that an earlier release stored may be malformed. It trusts nobody. */

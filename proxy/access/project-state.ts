@@ -5,7 +5,10 @@ import type { Decision } from './decision.ts';
 
 export type ProjectDirectory = Pick<Authenticator, 'isProjectOpen' | 'findOwner'>;
 
-/** Also true once it is deleted. A reseller may create an account that never was a project's. */
+/**
+ * Also true once the project is deleted. A reseller may create an account that never was a
+ * project's.
+ */
 export async function isProjectDisabled(directory: ProjectDirectory, id: string): Promise<boolean> {
   if (await directory.isProjectOpen(id)) return false;
   return isProjectId(id) || (await directory.findOwner?.({ id })) !== undefined;

@@ -69,7 +69,7 @@ export interface BucketState {
   /** Noncurrent versions and delete markers. */
   readonly versions: number;
   readonly uploads: number;
-  /** Of objects, versions and uploads: what a quota counts. */
+  /** The bytes of objects, versions and uploads: what a quota counts. */
   readonly bytes: number;
   readonly quota: ObjectQuota;
   readonly public: PublicLevel;
@@ -142,7 +142,8 @@ export function bucketAdmin(
       (present) => ({ ...decide(present, { ofAccount, atMs }), isBinding: true }),
       { frees: true },
     );
-    // A signature has its time in whole seconds, and one that is made after this call must work.
+    // A signature has its time in whole seconds, and a signature that is made after this call must
+    // work.
     if (linksEndedMs(changed) === atMs) await clock.sleep(1000 - (atMs % 1000));
   };
   return {
@@ -174,7 +175,10 @@ export function bucketAdmin(
     },
     /** The system fields that every new bucket has. */
     newFields: async () => ({ ...privateObjects, ...newBucketFields(parts) }),
-    /** In one write, so that the bucket never exists without its quota or its access settings. */
+    /**
+     * Creates the bucket in one write, so that the bucket never exists without its quota or its
+     * access settings.
+     */
     create: async (
       path: BucketPath,
       quota: Partial<ObjectQuota>,
@@ -254,7 +258,7 @@ export function bucketAdmin(
       const { project, buckets } = ratesIn((await accounts.get(account)).system);
       return { project, buckets: [...buckets].map(([name, rates]) => ({ name, ...rates })) };
     },
-    /** Of one bucket, or of the project. */
+    /** Sets the rate limits of one bucket, or of the project. */
     setRates: async (account: string, rates: Partial<Rates> & { readonly bucket?: string }) => {
       const { bucket, ...change } = rates;
       const decide = ({ system }: Account) => ({ system: withRates(system, change, bucket) });

@@ -18,7 +18,7 @@ type Action = RestoreChange['action'];
 export interface RestorePreview {
   readonly examined: number;
   readonly counts: Readonly<Record<Action, number>>;
-  /** Of the new versions. Quotas count them, although they share the stored data. */
+  /** The size of the new versions. Quotas count them, although they share the stored data. */
   readonly bytes: number;
   /** The first changes of each kind. */
   readonly examples: readonly { readonly key: string; readonly action: Action }[];

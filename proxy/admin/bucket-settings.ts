@@ -29,7 +29,7 @@ import {
 
 export type PublicBlock = (typeof publicAccessFlags)[number];
 
-/** What is absent stays. */
+/** An absent field leaves its setting unchanged. */
 interface PublicChange {
   /** Replaces the public grants of the bucket's ACLs. */
   readonly acl?: PublicAccess | undefined;
@@ -46,7 +46,7 @@ export interface BucketSettings
   readonly rates: Rates | null;
   readonly policy: string | null;
   readonly blocks: readonly PublicBlock[];
-  /** The entries of its ACLs that neither `grants` nor `public` shows. */
+  /** The entries of the bucket's ACLs that neither `grants` nor `public` shows. */
   readonly acls: readonly string[];
 }
 
@@ -63,7 +63,7 @@ function withBlocks(system: Fields, { block = [], unblock = [] }: PublicChange):
   return withChanges(system, { [publicAccessField]: blocks.join() || undefined });
 }
 
-/** By the stored settings alone: no link and no key of the account changes it. */
+/** Decided by the stored settings alone: no link and no key of the account changes the result. */
 function accessOf(bucket: Container): BucketState['public'] {
   if (blocksIn(bucket.system).length === publicAccessFlags.length) return 'off';
   return aclAccessOf(bucket) ?? (publicLevelOf(bucket, {}) === 'custom' ? 'custom' : 'per-object');

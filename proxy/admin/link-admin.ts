@@ -34,7 +34,7 @@ import type { BucketPath } from './bucket-admin.ts';
 export interface NewLink extends BucketPath {
   readonly object: string;
   readonly expiresAtMs: number;
-  /** Of the user who will hold the link. */
+  /** The token of the user who will hold the link. */
   readonly token: string;
 }
 
@@ -56,7 +56,7 @@ export function linkAdmin(given: AccessParts, linksMax = 10_000) {
     },
     /** With a container, only the links and keys that reach it. */
     list: (account: string, container?: string) => list(parts, account, container),
-    /** Where the user has set or read a key without a role in the project. */
+    /** The accounts in which the user has set or read a key without a role in the project. */
     accountsOf: (userId: string) => accountsOfKeyUser(parts.objects.records, userId),
     find: async (account: string, id: string) => {
       const link = await findLink(parts.objects.records, account, id.slice(account.length + 1));

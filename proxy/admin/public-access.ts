@@ -43,7 +43,7 @@ export function publicLevelOf(bucket: Container, ofAccount: Fields, nowMs = 0): 
   const level = findBucketLevel(bucket);
   if (level !== undefined) return level;
   const rights = rightsOf(bucket);
-  // Another region may have accepted a public ACL, and not yet have told this one.
+  // Another region may have accepted a public ACL, and not yet have told this region.
   const mayHavePublic = !bucket.system[privateObjectsField] || regionsOf(bucket) !== undefined;
   if (mayHavePublic && areAclsEnabled(rights) && !rights.publicAccess.ignorePublicAcls)
     return 'per-object';
@@ -76,7 +76,7 @@ export function aclAccessOf(bucket: Container): 'read' | 'list' | undefined {
   return readers.includes('.rlistings') ? 'list' : 'read';
 }
 
-/** Closing a bucket must not refuse new links, so it spares those of Signature Version 2. */
+/** Closing a bucket must not refuse new links, so it spares the links of Signature Version 2. */
 export function withAccess(
   bucket: Container,
   { access, keepLinks }: AccessChange,
@@ -88,8 +88,8 @@ export function withAccess(
 }
 
 /**
- * Only Block Public Access also closes what a policy or an object's ACL opens. Opening lifts it
- * for ACLs alone, and the bucket's ACLs lose their public grants, so no write access returns.
+ * Only Block Public Access also closes what a policy or an object's ACL opens. Opening lifts the
+ * block for ACLs alone, and the bucket's ACLs lose their public grants, so no write access returns.
  */
 function withPublicAccess(bucket: Container, access: PublicAccess): Fields {
   const system = withPublicEntries(bucket, access);
@@ -115,7 +115,7 @@ export const publicFields = (access: Exclude<PublicAccess, 'off'>): Fields => ({
   [readAclField]: publicEntries[access].join(),
 });
 
-/** A website's visitors are anonymous, so the bucket is opened and closed with it. */
+/** A website's visitors are anonymous, so the bucket is opened and closed with its website. */
 export function accessForWebsite(bucket: Container, isOn: boolean): PublicAccess | undefined {
   if (isOn) return findBucketLevel(bucket) === undefined ? 'read' : undefined;
   return optionsOf(bucket).is_website ? 'off' : undefined;

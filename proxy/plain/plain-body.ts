@@ -36,7 +36,7 @@ export class PlainBody extends WireBody {
     return this.chunked?.trailers ?? none;
   }
 
-  /** Its chunked framing is broken, so the connection has no next request. */
+  /** The body's chunked framing is broken, so the connection has no next request. */
   get isMalformed(): boolean {
     return this.chunked?.isMalformed === true;
   }

@@ -1,13 +1,13 @@
 /**
  * The HTTP fast path. It avoids the objects that Node's server allocates for each request, about a
- * fifth of the cost of a small one.
+ * fifth of the cost of a small request.
  *
  * 1. Incoming bytes are a request head or part of the previous request's body.
  * 2. An unusual head (`read-head.ts`) hands the connection to Node's server permanently.
- * 3. One request is served at a time, and the connection pauses while later ones wait. The socket
- *    reads into a buffer that all connections share, or straight into a body's chunk.
+ * 3. One request is served at a time, and the connection pauses while later requests wait. The
+ *    socket reads into a buffer that all connections share, or straight into a body's chunk.
  * 4. A buffered response is sent in one write, and a stream of known length piece by piece. Node's
- *    writer sends all others, and any response to a client that is still sending.
+ *    writer sends all other responses, and any response to a client that is still sending.
  */
 import { Buffer } from 'node:buffer';
 import { IncomingMessage, ServerResponse } from 'node:http';
@@ -64,7 +64,7 @@ export class PlainConnection implements ResponseChannel {
   private isAnswering = false;
   private isKeptAlive = false;
   private isLast = false;
-  /** The next request arrived before the last one was answered. */
+  /** The next request arrived before the last request was answered. */
   private isBehind = false;
 
   constructor(socket: Socket, parts: PlainParts) {

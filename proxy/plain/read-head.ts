@@ -35,7 +35,7 @@ const unusual = new Set([
   ...['proxy-connection', 'http2-settings', 'set-cookie'],
 ]);
 
-/** Undefined if Node's parser must read it. */
+/** Undefined if Node's parser must read the head. */
 export function readPlainHead(bytes: Buffer, bytesMax: number): PlainHead | undefined {
   const end = bytes.indexOf('\r\n\r\n', 0, 'latin1');
   if (end < 0 || end + 4 > bytesMax) return undefined;

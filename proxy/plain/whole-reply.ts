@@ -29,7 +29,7 @@ const unusual = new Set([
   ...['connection', 'keep-alive', 'transfer-encoding', 'trailer', 'upgrade', 'date'],
 ]);
 
-/** Undefined if Node's writer must send or reject it. */
+/** Undefined if Node's writer must send or reject the response. */
 export function wholeReply(reply: Reply, frame: ReplyFrame): WholeReply | undefined {
   const { status, body = '' } = reply;
   if (!(typeof body === 'string' || Buffer.isBuffer(body))) return undefined;

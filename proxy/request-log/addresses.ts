@@ -1,4 +1,4 @@
-/** Compares the addresses of clients as numbers, so that every spelling of one finds it. */
+/** Compares the addresses of clients as numbers, so that every spelling of an address matches. */
 import { BlockList, isIP } from 'node:net';
 import { unknownAddress } from '#common/http/proxy-protocol';
 import { parseAddressRange } from '#common/http/trusted-proxies';

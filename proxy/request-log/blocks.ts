@@ -3,7 +3,10 @@ import { Buffer } from 'node:buffer';
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { Failure } from '#common/failure';
 
-/** Each has its own files and bound, so that a flood displaces only its like (DESIGN.md). */
+/**
+ * Each stream has its own files and bound, so that a flood displaces only records of its own kind
+ * (DESIGN.md).
+ */
 export const requestStreams = ['authenticated', 'busy', 'anonymous'] as const;
 export type RequestStream = (typeof requestStreams)[number];
 
@@ -14,7 +17,7 @@ export type Deletion = readonly [
   version: string,
 ];
 
-/** The `api` of a record that is no request, but a deletion by a lifecycle rule. */
+/** The `api` of a record that is not a request, but a deletion by a lifecycle rule. */
 export const byLifecycle = 'lifecycle';
 
 /** What only some requests have. */
@@ -22,9 +25,12 @@ export interface RareFields {
   /** Without the query, which may hold a signature. */
   path?: string;
   reason?: string;
-  /** Present if access was refused. Empty if that was before or after the decision on access. */
+  /**
+   * Present if access was refused. Empty if the refusal came before or after the decision on
+   * access.
+   */
   refusal?: { readonly caller?: string; readonly action?: string; readonly resource?: string };
-  /** The temporary key of a session, whose `key` is the one that requested it. */
+  /** The temporary key of a session, whose `key` is the access key that requested the session. */
   session?: string;
   /** A temporary URL or a signed form of Swift admitted the request. */
   is_signed_link?: true;
@@ -32,7 +38,7 @@ export interface RareFields {
   is_aborted?: true;
   /** The action, bucket and name of further objects, as in a copy or a bulk deletion. */
   others?: readonly (readonly [action: string, bucket: string, object: string])[];
-  /** The versions and delete markers that it removed or added. */
+  /** The versions and delete markers that the request removed or added. */
   deletions?: readonly Deletion[];
 }
 
@@ -58,7 +64,7 @@ export interface RequestRecord extends Readonly<RareFields> {
   readonly received_bytes: number;
   readonly sent_bytes: number;
   readonly total_ms: number;
-  /** Until the response began. */
+  /** The time until the response began. */
   readonly response_ms: number;
   readonly client_ms: number;
   readonly queue_ms: number;
@@ -79,11 +85,11 @@ export interface Batch {
 }
 
 export interface Block {
-  /** In its file. */
+  /** The block's offset in its file. */
   readonly start: number;
   readonly end: number;
   readonly count: number;
-  /** The records that were lost between the previous block and this one. */
+  /** The records that were lost between the previous block and this block. */
   readonly dropped: number;
   readonly firstMs: number;
   readonly lastMs: number;
@@ -121,7 +127,9 @@ export function withDropped(block: Buffer, dropped: number): Buffer {
 
 export const countOf = (block: Buffer): number => block.readUInt32BE(20);
 
-/** The whole blocks in bytes that were read at `offset`. It skips damaged and unfinished ones. */
+/**
+ * The whole blocks in bytes that were read at `offset`. Damaged and unfinished blocks are skipped.
+ */
 export function blocksIn(bytes: Buffer, offset = 0): Block[] {
   const blocks: Block[] = [];
   let at = bytes.indexOf(magic);

@@ -8,7 +8,7 @@ import type { RequestRecord } from './blocks.ts';
 export interface RequestFilter {
   readonly id?: string | undefined;
   readonly key?: string | undefined;
-  /** These two are a name or an ID. */
+  /** This field and the next take a name or an ID. */
   readonly user?: string | undefined;
   readonly project?: string | undefined;
   readonly bucket?: string | undefined;
@@ -25,7 +25,7 @@ export interface RequestFilter {
   readonly untilMs?: number | undefined;
 }
 
-/** How a key is logged that is not valid. It may be a secret that was typed in its place. */
+/** The logged form of an invalid key, which may be a secret that was typed in the key's place. */
 export const keyDigest = (accessKey: string): string => digestOfHash(hash('sha256', accessKey));
 
 export const digestOfHash = (hex: string): string => `sha256:${hex.slice(0, 16)}`;
@@ -52,7 +52,7 @@ export function matcherOf(filter: RequestFilter): (record: RequestRecord) => boo
     wanted === undefined || texts.includes(wanted);
   const isAction = (does: string) => {
     const name = does.toLowerCase().replace(/^s3:/, '');
-    // Further objects have the name of a permission, which is another one for a version.
+    // Further objects have the name of a permission, which is a different permission for a version.
     return isAmong(action, name, name.replace(/objectversion$/, 'object'));
   };
   const isWanted = (does: string, inBucket: string, object: string) =>

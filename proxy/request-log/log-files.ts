@@ -20,7 +20,7 @@ export interface LogFilesParts {
 
 /** Blocks that may wait for a slow disk. */
 const waitingBytesMax = 4 * 1024 * 1024;
-/** Files are deleted whole, so one has at most this share of the bytes and of the age. */
+/** Files are deleted whole, so one file has at most this share of the bytes and of the age. */
 const filesMin = 16;
 /** A search reads a file whole. */
 const fileBytesMax = 4 * 1024 * 1024;
@@ -131,13 +131,16 @@ export class LogFiles {
     }
     const { dropped } = this;
     const opened = file;
-    // After a failure, the next block overwrites what this one has left.
+    // After a failure, the next block overwrites what this block has left.
     await opened.write([withDropped(block, dropped)], current.bytes).finally(() => opened.close());
     current.bytes += block.length;
     this.dropped -= dropped;
   }
 
-  /** Keeps the newest files that fit and are young enough. Returns the start of the newest. */
+  /**
+   * Keeps the newest files that fit and are young enough. Returns the start time of the newest
+   * file.
+   */
   private async prune(bytesMax: number): Promise<number> {
     const { disk, clock, keepMs } = this.parts;
     this.isPruneDue = false;

@@ -19,7 +19,7 @@ export function noteEnded(dialect: string, parts: Parts): (ended: Ended) => void
   const log = parts.log.child({ dialect });
   return (ended) => {
     const { exchange, reply, responseMs } = ended;
-    // Load balancers send health checks without end.
+    // Load balancers send health checks continually.
     if (!ended.isHealthCheck) requests?.add(dialect, ended);
     const level = reply.status >= 500 || responseMs >= settings.slowRequestMs ? 'info' : 'debug';
     if (!log.isLevelEnabled(level)) return;

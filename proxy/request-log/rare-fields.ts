@@ -1,4 +1,4 @@
-/** What the request log says of unusual requests: why one failed, and what else one touched. */
+/** What the request log says of unusual requests: why they failed, and what else they touched. */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Refusal } from '../access/caller.ts';
@@ -15,7 +15,7 @@ const textLengthMax = 1_024;
 export const cut = (text: string): string =>
   withoutSignatures(text.length > textLengthMax ? text.slice(0, textLengthMax) : text);
 
-/** The one that the client got. */
+/** The request ID that the client got. */
 export const requestIdOf = ({ exchange, reply }: Ended): string | number =>
   reply.headers['x-amz-request-id'] ?? exchange.transactionId;
 

@@ -16,7 +16,7 @@ const sums = [
   'queueMs',
 ] as const;
 
-/** Sums over the span, which those of other machines can be added to. */
+/** Sums over the span, to which the sums of other machines can be added. */
 export interface Tally extends Record<(typeof sums)[number], number> {
   readonly id: string;
   readonly name: string;
@@ -42,7 +42,7 @@ export interface RateRow {
   /** Status 4xx except 404, and 5xx. */
   readonly client_errors_per_second: number;
   readonly server_errors_per_second: number;
-  /** Until the response began, without the wait for the request's body. */
+  /** The time until the response began, without the wait for the request's body. */
   readonly latency_mean_ms: number;
   readonly latency_max_ms: number;
   readonly queue_mean_ms: number;
@@ -56,9 +56,9 @@ export interface RequestRates extends Readonly<Record<RateGroup, readonly RateRo
 
 /** More records are sampled, so that watching a flood adds little to it. */
 const parsedMax = 20_000;
-/** Of JSON. Other work gets a turn after a larger block. */
+/** In bytes of JSON. After a larger block, the count yields to the event loop. */
 const smallBlockBytes = 16 * 1024;
-/** The busiest of a group, and those with the most bytes. */
+/** Limits the busiest rows of a group, and the rows with the most bytes. */
 const rowsMax = 100;
 
 const emptyTally = (id: string, name: string): Tally => ({

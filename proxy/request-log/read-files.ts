@@ -13,7 +13,7 @@ export interface StreamFolder {
 
 export interface ListedFile {
   readonly path: string;
-  /** When it was created. It names the file. */
+  /** When the file was created. This time names the file. */
   readonly startMs: number;
 }
 

@@ -33,7 +33,9 @@ export interface Expiry {
 }
 
 const flushMs = 2_000;
-/** A record's size is the length of the texts that its client chose, and this for the rest. */
+/**
+ * A record's size is the length of the texts that its client chose, plus this size for the rest.
+ */
 const recordSizeMin = 128;
 const batchSizeMax = 96 * 1024;
 /** What a project may add to the stream `authenticated` in a period. The rest goes to `busy`. */
@@ -135,14 +137,14 @@ export class RequestRecorder {
     const size = recordSizeMin + object.length + JSON.stringify(rare).length;
     const stream = this.spend(`${byLifecycle} ${account}`, size, clock.monotonicMs());
     const batch = this.batchAt(stream, nowMs);
-    // It has no caller, ID, key, address, sizes or durations.
+    // Such a record has no caller, ID, key, address, sizes or durations.
     const what = [byLifecycle, 'DELETE', action, 204, '', '', account, bucket, cut(object)];
     batch.values.push(-1, nowMs - batch.baseMs, '', ...what, ...Array(7).fill(0), '', rare);
     batch.size += size;
     if (batch.size >= batchSizeMax) void this.close(stream, batch);
   }
 
-  /** Hands on what it holds. */
+  /** Passes the buffered records on. */
   async flush(): Promise<void> {
     this.timer?.cancel();
     this.timer = undefined;

@@ -17,7 +17,7 @@ import { type RequestPage, type RequestQuery, searchRequests } from './search.ts
 
 export interface RequestLogParts {
   readonly disk: Disk;
-  /** Its folder, two levels below the data folder. */
+  /** The log's folder, two levels below the data folder. */
   readonly path: string;
   readonly settings: Pick<ProxySettings, 'requestLogBytesMax' | 'requestLogKeepMs'>;
   /** The devices' setting. */
@@ -30,7 +30,7 @@ export interface RequestLogParts {
 }
 
 const expireEveryMs = 3_600_000;
-/** A slow disk delays a search or a shutdown only so long. */
+/** A slow disk delays a search or a shutdown at most this long. */
 const writeMsMax = 2_000;
 /** About a million requests. */
 const recentBytesMax = 32 * 1024 * 1024;
@@ -38,7 +38,7 @@ const recentBytesMax = 32 * 1024 * 1024;
 export class RequestLog {
   private readonly parts: RequestLogParts;
   private readonly files: Readonly<Record<RequestStream, LogFiles>>;
-  /** For the rates, which thus need no disk. */
+  /** The latest blocks, for the rates, which thus need no disk. */
   private readonly recent: Block[] = [];
   private recentBytes = 0;
   private expiry: Timer | undefined;
@@ -67,7 +67,7 @@ export class RequestLog {
     this.expireLater();
   }
 
-  /** It keeps `block`. */
+  /** The log takes ownership of `block`. */
   readonly keep = (stream: RequestStream, block: Buffer): void => {
     const { recent, parts } = this;
     if (parts.settings.requestLogBytesMax > 0) this.files[stream].add(block);

@@ -16,7 +16,7 @@ export interface RequestQuery {
   readonly isBackward?: boolean | undefined;
   /** By default the end from which the search starts. */
   readonly from?: LogPosition | undefined;
-  /** A page ends with the block that reaches it, or earlier if the records are large. */
+  /** A page ends with the block that reaches this limit, or earlier if the records are large. */
   readonly limit: number;
 }
 
@@ -37,7 +37,10 @@ type Parts = Omit<StreamFolder, 'stream'> & { readonly clock: Clock };
 
 /** A search rests as long as it has worked, so that requests come first. */
 const sliceMs = 5;
-/** Of JSON: one record of a bulk request can have megabytes, and compress to almost nothing. */
+/**
+ * In bytes of JSON. One record of a bulk request can have megabytes, and compress to almost
+ * nothing.
+ */
 const readBytesMax = 64 * 1024 * 1024;
 const foundBytesMax = 4 * 1024 * 1024;
 const beginning: LogPosition = { file: 0, offset: 0 };
@@ -66,7 +69,9 @@ export async function searchRequests(parts: Parts, query: RequestQuery): Promise
   return { ...page, next, isLast: false };
 }
 
-/** In the order of the search. A file's records are older than the next file. */
+/**
+ * The remaining files, in the order of the search. A file's records are older than the next file.
+ */
 function filesLeft(all: readonly ListedFile[], { from, isBackward, filter }: RequestQuery) {
   const { sinceMs = 0 } = filter;
   const recent = all.filter((_, at) => (all[at + 1]?.startMs ?? sinceMs) >= sinceMs);

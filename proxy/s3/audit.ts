@@ -1,4 +1,4 @@
-/** The audit records of S3, IAM and STS requests. Reads and writes of objects have none. */
+/** The audit records of S3, IAM and STS requests. Reads and writes of objects have no record. */
 import { type AuditRecord, inWords } from '#common/audit/audit-record';
 import type { Identity } from '../authenticator.ts';
 import type { Exchange } from '../exchange.ts';
@@ -12,7 +12,7 @@ import { parseQuery } from './request/query.ts';
 import type { RequestTrace, S3Reply, S3Request } from './request/request.ts';
 import { readHead } from './request/request-head.ts';
 
-/** Every other operation that is no GET or HEAD is recorded, so a new one is too. */
+/** Every other operation that is not a GET or HEAD is recorded, so a new operation is too. */
 const objectWrites: ReadonlySet<string> = new Set([
   ...['PutObject', 'CopyObject', 'PostObject', 'DeleteObject', 'DeleteObjects', 'RestoreObject'],
   ...['CreateMultipartUpload', 'UploadPart', 'UploadPartCopy', 'CompleteMultipartUpload'],

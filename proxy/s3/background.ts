@@ -26,7 +26,7 @@ export function startS3Work(
   const jobs: readonly RunningJob[] = [
     { stop: context.objects.replication.register(replicationConsumer(context)) },
     startRestores(context),
-    // Their requests are queued like those of clients, so they need no rest.
+    // The requests of tasks are queued like clients' requests, so tasks need no rest.
     taskWork(context).start({ isPaused: context.isPaused, restRatio: 0, isPoll: true }),
     lifecycleWork(context).start(pace),
     inventoryWork(context, inventoryMs).start(pace),

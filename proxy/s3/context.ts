@@ -19,7 +19,7 @@ import type { S3Settings } from './settings.ts';
 import type { AuthenticateOptions } from './sigv4/authenticated.ts';
 
 export interface S3Services {
-  /** It cannot look up a bucket: a handler gets its own from the dispatcher. */
+  /** This service cannot look up a bucket: a handler gets its bucket from the dispatcher. */
   readonly objects: Omit<ObjectService, 'containers'> & {
     readonly containers: Pick<ContainerService, 'list' | 'listVersions'>;
   };

@@ -4,7 +4,7 @@
  * 1. Find the bucket and key in the path or the host name.
  * 2. Authenticate the caller.
  * 3. Find the operation in the route table. `dispatch/authorizer.ts` authorizes and runs it.
- * 4. Turn any exception into an error document.
+ * 4. Convert any exception into an error document.
  */
 
 import { hash } from 'node:crypto';
@@ -88,12 +88,12 @@ export interface S3Options {
   readonly settings: S3Settings;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Without it, notification configurations are rejected. */
+  /** If absent, notification configurations are rejected. */
   readonly notifier?: Notifier;
   readonly targetAdmin?: TargetAdmin | undefined;
-  /** Without it, IAM and STS are disabled. */
+  /** If absent, IAM and STS are disabled. */
   readonly accounts?: Accounts;
-  /** Without it, websites have only host names. */
+  /** If absent, websites have only host names. */
   readonly sites?: SiteOrigins;
   readonly version?: string;
   readonly accessLog?: AccessLog;
@@ -373,7 +373,7 @@ function hidesBodyHash({ method, headers }: RequestHead, { bucket }: S3Address):
 }
 
 async function readForm(head: RequestHead, exchange: Exchange) {
-  // Its sender may take any time, and is not known before the end.
+  // The form's sender may take any time, and is not known before the form's end.
   await exchange.admit?.({ caller: undefined, bucket: '', hasKey: false });
   const pieces: Buffer[] = [];
   let size = 0;

@@ -47,7 +47,7 @@ function control(
   return serve({ actions: [action], ...declaration }, onBucket, handler);
 }
 
-/** Of the S3 Control API, at `/v20180820/tags/ARN`. */
+/** The routes of the S3 Control API, at `/v20180820/tags/ARN`. */
 export const controlRoutes: readonly Route[] = [
   ...rows('GET', 'bucket', [
     ['ListTagsForResource', '', control('s3:ListTagsForResource', listTagsForResource)],

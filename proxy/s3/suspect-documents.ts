@@ -176,7 +176,7 @@ async function* ofIam(scan: Scan): AsyncGenerator<SuspectDocument> {
 interface StoredPolicy extends PolicyBounds {
   readonly text: string;
   readonly resource: string;
-  /** Of the AWS command line, which stores it. */
+  /** The AWS command that stores the document. */
   readonly command: string;
   readonly isManaged?: boolean;
 }

@@ -15,7 +15,7 @@ import { type SiteNames, siteUrls } from './site-urls.ts';
 
 export interface SiteOriginParts {
   readonly address?: Address;
-  /** Requires `net`. Without it, sites have only host names. */
+  /** Requires `net`. If absent, sites have only host names. */
   readonly firstSitePort?: number | undefined;
   readonly objects: ObjectService;
   readonly tls?: object;
@@ -78,7 +78,10 @@ export class SiteOrigins {
     return url;
   }
 
-  /** Call it once the API listens. The main thread passes the sites' connections to it. */
+  /**
+   * Call this once the API listens. The main thread passes the sites' connections to the API's
+   * listener.
+   */
   start(port: number, isMainThread: boolean): void {
     // A worker binds nothing, and so reports no port.
     this.address = { ...this.address, port: this.address.port || port };

@@ -1,7 +1,7 @@
 /**
  * Numbers the websites that need a port, alike on all members. Browsers keep the storage of an
- * origin, so a slot is reused only when no other is left. Like the host name of a site, it passes
- * to another project only after the deletion of the bucket.
+ * origin, so a slot is reused only when no other slot is left. Like the host name of a site, a slot
+ * passes to another project only after the deletion of the bucket.
  */
 import { type Clock, Failure, isFailure } from '#common';
 import type { Container, ObjectService } from '#objects';

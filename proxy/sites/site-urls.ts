@@ -12,7 +12,7 @@ export interface SiteListener {
 }
 
 export interface SiteNames {
-  /** The part of a host name before the domain. Undefined if the site's name cannot be one. */
+  /** The part of a host name before the domain. Undefined if the site's name cannot be a label. */
   readonly label: string | undefined;
   readonly domains: readonly string[];
 }
@@ -38,7 +38,8 @@ export async function siteUrls(
 ): Promise<string[]> {
   const { protocol, hostname, pathname } = endpoint;
   const isDirect = (protocol === 'https:') === listener.isTls;
-  // Below a path such as `/s3`, the port is that of all APIs, which ignores host names.
+  // Below a path such as `/s3`, the port is shared by all APIs, and its listener ignores host
+  // names.
   const port = isDirect && pathname !== '/' && endpoint.port !== '' ? listener.port : endpoint.port;
   const domains = site.domains.filter((one) => isLocalName(hostname) || !isLocalName(one));
   // No certificate covers the built-in domain.

@@ -21,7 +21,7 @@ interface InFlight {
   readonly ofTenants: Shares;
   /** The anonymous requests beyond the maximum. Each bucket's name would give a client more. */
   readonly ofAddresses: Shares;
-  /** The requests of nobody whose bodies are still arriving, the oldest first. */
+  /** The requests of unknown senders whose bodies are still arriving, the oldest first. */
   readonly unfinished: Set<CountedRequest>;
 }
 
@@ -104,10 +104,11 @@ class CountedRequest {
     const { count, countMax, ofTenants, ofAddresses, unfinished } = this.inFlight;
     const { body, peer } = this.exchange;
     const isFull = count > countMax;
-    // Requests cannot be taken back, so beyond the maximum a tenant with few is still served.
+    // Requests cannot be taken back, so beyond the maximum a tenant with few requests is still
+    // served.
     const fewMax = Math.floor(countMax / 8);
     if (payer === nobody && !body.isDone) {
-      // The sender of a form is unknown, so only its age tells a stalled form from an honest one.
+      // The sender of a form is unknown, so only its age tells a stalled form from an honest form.
       if (isFull && unfinished.size >= fewMax) unfinished.values().next().value?.displace();
       unfinished.add(this);
       return this.chargeMemory('unfinished forms', true);
@@ -136,7 +137,8 @@ class CountedRequest {
     if (exchange.trace)
       exchange.trace.onAllowed = () => {
         transfer?.chargeTo(tenant, pause);
-        // Beyond its tenant's share, the connection may be closed for room, like an idle one.
+        // Beyond its tenant's share, the connection may be closed for room, like an idle
+        // connection.
         exchange.keepConnection?.(tenant);
       };
     return true;

@@ -13,7 +13,7 @@ const verbs: Readonly<Record<string, string>> = { PUT: 'create', POST: 'update',
 /** Headers that change an account or a container. */
 const settings =
   /^x-(remove-)?(account-|container-(?!sync-auth)|versions-|history-location|storage-policy)/;
-/** Those whose values are recorded. The others may hold keys. */
+/** The headers whose values are recorded. Other headers may hold keys. */
 const shown =
   /^x-(container-(read|write|sync-to)|account-access-control|versions-.*|history-location|storage-policy|(account|container)-(meta-)?(quota|web|access-control)-.*)$/;
 
@@ -55,7 +55,7 @@ async function recordChange(
 ): Promise<void> {
   const names = Object.keys(exchange.headers).filter((name) => settings.test(name));
   const existed = exchange.method === 'PUT' && status === 202;
-  // Clients make sure of the container before each upload.
+  // Clients create the container before each upload.
   if (existed && names.length === 0) return;
   const { account, container } = path;
   const type = container === undefined ? 'account' : 'container';

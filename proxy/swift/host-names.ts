@@ -1,4 +1,6 @@
-/** Swift's domain_remap and cname_lookup: turns a host name into an account and container path. */
+/**
+ * Swift's domain_remap and cname_lookup: converts a host name into an account and container path.
+ */
 
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';

@@ -184,7 +184,7 @@ export function statusLine(status: number): string {
   return `${status} ${reasons[status]?.[0] ?? known[status] ?? 'Error'}`;
 }
 
-/** Turns a handler's failures into responses. Internal errors are rethrown. */
+/** Converts a handler's failures into responses. Internal errors are rethrown. */
 export async function renderingFailures(answer: () => Promise<Reply>): Promise<Reply> {
   try {
     return await answer();

@@ -37,7 +37,10 @@ export interface SwiftServices {
   readonly offers: ReadonlySet<string>;
 }
 
-/** What a handler gets. It cannot look up a container: the dispatcher hands it its own. */
+/**
+ * What a handler gets. A handler cannot look up a container, and gets its container from the
+ * dispatcher.
+ */
 export interface OperationServices extends Omit<SwiftServices, 'objects'> {
   readonly objects: Omit<ObjectService, 'containers'> & {
     readonly containers: Pick<ContainerService, 'list' | 'listVersions' | 'holdings' | 'usage'>;
@@ -65,7 +68,7 @@ export interface InternalRights {
   readonly restoring?: boolean;
   /** The request comes from another cluster's container sync. */
   readonly synced?: boolean;
-  /** The ETags that a DELETE expects. Any other gives 412. */
+  /** The ETags that a DELETE expects. Any other ETag gives 412. */
   readonly ifMatch?: readonly string[];
 }
 

@@ -71,11 +71,11 @@ export interface AccessAnswer {
   readonly action: string;
   readonly resource: string;
   readonly reason: string;
-  /** Of the deciding statement, if there is one. */
+  /** The place of the deciding statement, if there is one. */
   readonly statement?: { readonly policy: string; readonly number: number; readonly sid?: string };
 }
 
-/** Of each kind. */
+/** The limit for each kind of subject. */
 const subjectsMax = 1_000;
 
 export function bucketAccess(parts: AccessParts) {

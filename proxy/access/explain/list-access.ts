@@ -30,9 +30,9 @@ const abilities = {
 export interface AccessRow {
   readonly who: readonly Who[];
   readonly effect: 'allow' | 'deny';
-  /** The names of `abilities`, or a statement's actions as it has them. */
+  /** The names of `abilities`, or a statement's actions as written. */
   readonly actions: readonly string[];
-  /** The prefixes or patterns of the keys to which it is limited. Empty for all. */
+  /** The prefixes or patterns of the keys to which the access is limited. Empty for all. */
   readonly objects: readonly string[];
   readonly why: string;
 }
@@ -45,7 +45,7 @@ export interface Circumstances {
   readonly prefix?: string | undefined;
 }
 
-/** The subject's request, had it no headers. It explains, and must never authorize. */
+/** A request of the subject without headers. It serves explanations, and must never authorize. */
 export function principalFor({ caller, api }: Subject, given: Circumstances): Principal {
   const { identity } = caller;
   const source = {

@@ -40,7 +40,7 @@ export const subjectOf = (kind: Who['kind'], name: string, identity?: Identity):
 /** No project has this ID. */
 const stranger = memberOf('-');
 
-/** What these two may do, everybody else may too. */
+/** What these two subjects may do, everybody else may too. */
 export const generalSubjects: readonly Subject[] = [
   subjectOf('anyone', ''),
   subjectOf('any-user', '', stranger),
@@ -51,7 +51,7 @@ export function roleSubjects({ account }: Container, rules: AccessRules): Subjec
   const added = (['operators', 'readers', 'systemReaders', 'resellers'] as const).flatMap((kind) =>
     [...rules[kind]].filter((role) => !defaults[kind].has(role)),
   );
-  // `member` stands for the other default operator roles, as long as it is one.
+  // `member` stands for the other default operator roles, as long as it is an operator role.
   const operators = rules.operators.has('member') ? [] : [...rules.operators];
   const roles = new Set(['member', ...operators, 'reader', ...added]);
   const member = memberOf(ownerId(account));

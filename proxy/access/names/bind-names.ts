@@ -1,4 +1,7 @@
-/** Binds the names of a document when it is stored, and hides those that have changed hands. */
+/**
+ * Binds the names of a document when it is stored, and hides the names that now belong to somebody
+ * else.
+ */
 import type { Fields } from '#objects';
 import { policyField } from '../../s3/access/bucket-rights.ts';
 import { ownerId } from '../../s3/access/owner-id.ts';
@@ -14,10 +17,10 @@ import {
 
 export interface StoredNames {
   readonly kind: NamedDocument;
-  /** Its owner. */
+  /** The document's owner. */
   readonly account: string;
   readonly text: string;
-  /** As stored. */
+  /** The holders, as stored. */
   readonly holders?: string | undefined;
 }
 
@@ -89,7 +92,7 @@ async function findEnded(sources: NameSources, stored: StoredNames): Promise<Hol
   return ended;
 }
 
-/** The names that nobody had, and that a role has. An ACL's entry matches a role in any case. */
+/** The names that had no holder, and now name a role. An ACL's entry matches a role in any case. */
 async function findRoles({ authenticator }: NameSources, ended: Holders): Promise<Set<string>> {
   const roles = new Set<string>();
   for (const [name, ids] of ended)

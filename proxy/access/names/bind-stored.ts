@@ -1,4 +1,4 @@
-/** Binds the names that an earlier release has stored, to those who have them now. */
+/** Binds the names that an earlier release has stored, to their present holders. */
 import { isFailure, type JobOptions, type RunningJob, startJob } from '#common';
 import { containerNames, type Fields, type ObjectService } from '#objects';
 import { policyField } from '../../s3/access/bucket-rights.ts';

@@ -9,7 +9,7 @@ export interface NameSources {
   readonly authenticator: Pick<Authenticator, 'names' | 'findUser'>;
 }
 
-/** Returns the IDs. `own` is the project of the document that has the name. */
+/** Returns the holders' IDs. `own` is the project of the document that has the name. */
 export type FindHolders = (sources: NameSources, name: string, own: string) => Promise<string[]>;
 
 /** The role of a web identity has a colon in its name. It is not stored, and has no ID. */
@@ -35,7 +35,7 @@ export const findArnHolders: FindHolders = async ({ objects, authenticator }, ar
   return ids.length > 0 ? ids : namesakes.map(({ id }) => id);
 };
 
-/** `name` is a project's, or `PROJECT:USER` for that of the user. */
+/** `name` is a project's name, or `PROJECT:USER` for a user's name. */
 export const findAclHolders: FindHolders = async ({ objects, authenticator }, name, own) => {
   const cut = name.indexOf(':');
   const [project, last] = [name.slice(0, Math.max(cut, 0)), name.slice(cut + 1)];

@@ -1,12 +1,13 @@
 /**
- * Who had each name of a policy or an ACL when that was stored (docs/formats/object-row.md). A
- * name grants only to them, so a later user, role or project of that name inherits nothing.
+ * Who had each name of a policy or an ACL when the document was stored
+ * (docs/formats/object-row.md). A name grants only to these holders, so a later user, role or
+ * project of that name inherits nothing.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Fields } from '#objects';
 
-/** The IDs, by name. A name is absent until it is bound, if an earlier release stored it. */
+/** The IDs, by name. A name that an earlier release stored is absent until it is bound. */
 export type Holders = ReadonlyMap<string, readonly string[]>;
 
 export const noHolders: Holders = new Map();
@@ -38,7 +39,7 @@ export function holdersIn(system: Fields, field: string): Holders {
 export const isHolder = (holders: Holders | undefined, name: string, id: string | undefined) =>
   holders?.get(name)?.includes(id ?? '') ?? true;
 
-/** For concurrent changes in several regions: those on whom all agree. */
+/** For concurrent changes in several regions: the holders on whom all regions agree. */
 export function commonHolders(texts: readonly string[]): string | undefined {
   const common = new Map<string, readonly string[]>();
   for (const [name, ids] of texts.flatMap((text) => [...parseHolders(text)]))

@@ -10,7 +10,7 @@ export interface NamedDocument {
   namesIn(text: string): string[];
   /**
    * The text without grants to the names in `ended`, which has their former holders. `roles` are
-   * those of them that were meant as the name of a role.
+   * the names in `ended` that were meant as the name of a role.
    */
   without(text: string, ended: Holders, roles: ReadonlySet<string>): string;
 }
@@ -22,7 +22,7 @@ export const policyNames: NamedDocument = {
     favoredIn(parseJson(text))
       .flatMap(({ AWS }) => [AWS].flat().map(String))
       .filter(isNamedArn),
-  // As at Amazon, an ID takes the place of the ARN. It names nobody.
+  // As at Amazon, an ID takes the place of the ARN. That ID names nobody.
   without: (text, ended) => {
     const document = parseJson(text);
     const shown = (name: unknown) => {
@@ -35,7 +35,10 @@ export const policyNames: NamedDocument = {
   },
 };
 
-/** The principals that an Allow includes or a Deny spares. The others restrict, and stay names. */
+/**
+ * The principals that an Allow includes or a Deny spares. The other principals restrict, and stay
+ * names.
+ */
 function favoredIn(document: unknown): { AWS?: unknown }[] {
   const statements = isObject(document) ? [document.Statement].flat().filter(isObject) : [];
   return statements

@@ -1,4 +1,4 @@
-/** The groups of S3's access control lists (ACLs), and the grants of the canned ones. */
+/** The groups of S3's access control lists (ACLs), and the grants of the canned ACLs. */
 import { type Acl, type Grant, type GroupName, isPublicGrant, privateAcl } from '#objects';
 
 export const groupUris: Readonly<Record<GroupName, string>> = {

@@ -12,7 +12,7 @@ export interface ChangedPolicy {
 
 const createAgain = 'create it again with mc admin policy create';
 
-/** `isManaged`: it is a managed policy, as those of `mc admin policy create` are. */
+/** `isManaged`: the policy is managed, as `mc admin policy create` makes it. */
 export function findChangedMeaning(
   text: string,
   statements: readonly Statement[],

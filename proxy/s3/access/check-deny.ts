@@ -97,7 +97,7 @@ function ofCondition(
   const isRange = key === 'aws:sourceip' && values.some((value) => value.includes('/'));
   if (isRange && type === undefined && !isNegated)
     return `${operator} compares text. Use IpAddress for an address range`;
-  // It applies to the requests that lack the key.
+  // The statement applies to the requests that lack the key.
   return conditionHolds(operator, undefined, values)
     ? undefined
     : whyAbsent(key, statement, bounds);

@@ -1,4 +1,6 @@
-/** Rejects new policy statements that would not work as intended. Stored ones must still load. */
+/**
+ * Rejects new policy statements that would not work as intended. Stored statements must still load.
+ */
 import { S3Failure } from '../reply/s3-failure.ts';
 import { whyIneffective, whyUnrestricted } from './check-deny.ts';
 import { conditionKeySupport, type KeyPlace } from './condition-keys.ts';

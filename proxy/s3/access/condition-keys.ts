@@ -14,7 +14,7 @@ export const jwtClaims: readonly string[] =
 
 /** A name that ends with a slash is followed by a tag's key. */
 const evaluated = new Set([
-  // `request-context.ts` has their values.
+  // `request-context.ts` has the values of these keys.
   ...keys(
     'aws',
     `CurrentTime EpochTime PrincipalAccount PrincipalArn PrincipalIsAWSService PrincipalType Referer ResourceAccount
@@ -31,7 +31,7 @@ const evaluated = new Set([
      x-amz-server-side-encryption-customer-algorithm x-amz-storage-class x-amz-website-redirect-location`,
   ),
   ...keys('jwt', jwtClaims.join(' ')),
-  // `iam/query-api.ts` has these.
+  // `iam/query-api.ts` has the values of these keys.
   ...keys('sts', 'ExternalId RoleSessionName'),
   ...keys('iam', 'PolicyARN'),
 ]);
@@ -54,7 +54,7 @@ const absent = new Set([
   ),
 ]);
 
-/** AWS would have a value for these, and this server has none. */
+/** AWS would have a value for these keys, and this server has none. */
 const unevaluated = new Set([
   ...keys(
     'aws',
@@ -66,7 +66,9 @@ const unevaluated = new Set([
   ),
 ]);
 
-/** The keys of services that do not exist here. They are never present, like those above. */
+/**
+ * The keys of services that do not exist here. They are never present, like the keys in `absent`.
+ */
 const ofOtherServices =
   /^(codebuild|ec2|glue|identitycenter|identitystore|kms|lambda|s3-object-lambda|ssm):./;
 

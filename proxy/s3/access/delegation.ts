@@ -21,7 +21,9 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 import { s3Principal } from './s3-principal.ts';
 
-/** An owner can rewrite every policy of the project, so none limits what an owner configures. */
+/**
+ * An owner can rewrite every policy of the project, so no policy limits what an owner configures.
+ */
 export function isProjectOwner({ caller, rules }: S3Request, account: string): boolean {
   if (caller === undefined) return false;
   const { identity } = caller;
@@ -52,7 +54,9 @@ export function checkMayDelegate(request: S3Request, right: UsedRight): void {
 
 /** docs/formats/replication.md */
 const Authorship = Type.Object({
-  /** Of the configuration. An earlier release replaces that, and leaves this field. */
+  /**
+   * The configuration's digest. An earlier release replaces the configuration, but not this field.
+   */
   digest: Type.String(),
   /** Absent for an owner of the project. */
   author: Type.Optional(
@@ -62,7 +66,7 @@ const Authorship = Type.Object({
       id: Type.String(),
       name: Type.String(),
       roles: Type.Array(Type.String()),
-      /** For a role. */
+      /** Set for a role. */
       session: Type.Optional(Type.String()),
       from: Type.String(),
       secure: Type.Boolean(),
@@ -74,7 +78,7 @@ type Author = NonNullable<Static<typeof Authorship>['author']>;
 export interface Configuration {
   /** `replication`, or `inventory ID`. */
   readonly name: string;
-  /** As stored. */
+  /** The configuration, as stored. */
   readonly text: string;
 }
 

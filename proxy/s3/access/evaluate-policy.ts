@@ -36,7 +36,8 @@ export function evaluatePolicy(
   // A migrated bucket policy grants only what MinIO's rules grant too.
   const asInMinio = statements.map((one): Statement => ({ ...one, isMinio: true }));
   const context = (key: string) => (key === 'aws:username' ? [''] : question.context(key));
-  // Callers ask about one statement at a time, and another may allow the read or the upload.
+  // Callers ask about one statement at a time, and another statement may allow the read or the
+  // upload.
   const alone = { ...question, context, reveals: undefined, isNew: false };
   const inMinio = verdictOf(asInMinio, alone, effort);
   return inMinio === 'allow' ? verdict : inMinio;
@@ -136,7 +137,7 @@ function holds(condition: Condition, statement: Statement, question: Evaluation)
   return compare(operator, actual, expected, question.effort);
 }
 
-/** The account of an IAM resource is the one in its ARN. */
+/** The account of an IAM resource is the account in its ARN. */
 function valuesOf(
   key: string,
   { context, resource }: PolicyRequest,

@@ -4,7 +4,7 @@
 const literal: Readonly<Record<string, string>> = { '*': '\ud800', '?': '\ud801' };
 const [star, anyOne, literalStar, literalAnyOne] = [0x2a, 0x3f, 0xd800, 0xd801];
 
-/** About 10 ms. A policy of the largest size takes a fifth of it on the longest key. */
+/** About 10 ms. A policy of the largest size takes a fifth of this budget on the longest key. */
 const stepsMax = 2_000_000;
 
 /**
@@ -31,7 +31,10 @@ const stepsPerDecision = 50_000;
 
 const efforts = new WeakMap<object, MatchBudget>();
 
-/** Each key of a bulk request adds an ordinary policy's cost, so only expensive ones run out. */
+/**
+ * Each key of a bulk request adds an ordinary policy's cost, so only expensive policies exhaust the
+ * budget.
+ */
 export function matchBudgetOf(request: object): MatchBudget {
   const effort = efforts.getOrInsertComputed(request, () => new MatchBudget());
   effort.steps = Math.min(stepsMax, Math.max(effort.steps, 0) + stepsPerDecision);

@@ -29,7 +29,7 @@ const onBuckets = words(`
   PutReplicationConfiguration TagResource UntagResource UpdateBucketMetadataInventoryTableConfiguration
   UpdateBucketMetadataJournalTableConfiguration`);
 
-/** MinIO's own actions. Their requests are refused here, so a Deny of one holds. */
+/** MinIO's own actions. Their requests are refused here, so a Deny of these actions holds. */
 const ofMinio = {
   onObjects: words('PutObjectFanOut'),
   onBuckets: words(`
@@ -37,7 +37,10 @@ const ofMinio = {
     ResetBucketReplicationState`),
 };
 
-/** MinIO accepts these, although other actions authorize their requests. A Deny has no effect. */
+/**
+ * MinIO accepts these actions, although other actions authorize their requests. A Deny has no
+ * effect.
+ */
 export const isMinioAlias = (action: string): boolean =>
   /^s3:(HeadBucket|DeleteBucketCors)$/i.test(action);
 

@@ -23,7 +23,7 @@ const s3Prefix = 'arn:aws:s3:::';
 const mapping = (to: string, from: string) =>
   from.split(' ').map((name) => [`s3:${name}`.toLowerCase(), `s3:${to}`.toLowerCase()] as const);
 
-/** The actions by which MinIO authorizes the requests that need these at Amazon. */
+/** The actions by which MinIO authorizes the requests that need these actions at Amazon. */
 const sameResource = new Map([
   ...mapping('GetObject', 'GetObjectVersion'),
   ...mapping('DeleteObject', 'DeleteObjectVersion'),
@@ -34,7 +34,7 @@ const sameResource = new Map([
   ...mapping('PutBucketTagging', 'TagResource UntagResource'),
 ]);
 
-/** These are authorized on the bucket, even for an object. */
+/** These actions are authorized on the bucket, even for an object. */
 const onBucket = new Map([
   ...mapping('PutBucketPolicy', 'PutBucketAcl PutObjectAcl PutObjectVersionAcl'),
   ...mapping('GetBucketPolicy', 'GetBucketAcl GetObjectAcl GetObjectVersionAcl GetBucketLogging'),
@@ -42,7 +42,7 @@ const onBucket = new Map([
   ...mapping('GetBucketPolicy', 'GetBucketRequestPayment'),
 ]);
 
-/** The statement applies to the request if it matches one of these. */
+/** The statement applies to the request if it matches one of these targets. */
 export function minioTargets(statement: Statement, request: PolicyRequest): readonly Target[] {
   const { allows, notActions, notResources, actions } = statement;
   // MinIO says that a key is missing to whoever may make the request.

@@ -117,7 +117,7 @@ function parseStatement(value: unknown, position: number, bounds: PolicyBounds):
       if (!appliesTo(action, resources) && !(isMinioAlias(action) && value.Effect === 'Allow'))
         throw malformedPolicy('Action does not apply to any resource(s) in statement');
   const principals = parsePrincipals(value, bounds);
-  // It would open the bucket to all other principals, including anonymous ones.
+  // Such a statement would open the bucket to all other principals, including anonymous ones.
   if (bounds.isNew === true && value.Effect === 'Allow' && principals?.inverted === true)
     throw malformedPolicy(
       'Allow with NotPrincipal is not allowed. List the allowed principals in Principal.',

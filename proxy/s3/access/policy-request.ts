@@ -2,25 +2,30 @@
 import type { Holders } from '../../access/names/holders.ts';
 
 export interface PrincipalNames {
-  /** The user's, or the role's. */
+  /** The ID of the user or of the role. */
   readonly id?: string | undefined;
   readonly accountId: string;
   readonly canonicalId: string;
   /** `arn:aws:iam::PROJECT:user/NAME`, and for a session the role's as well. */
   readonly arns: readonly string[];
-  /** A Deny also applies to the name without it, which the principal has in its own region. */
+  /**
+   * A Deny also applies to the name without this suffix, which the principal has in its own region.
+   */
   readonly nameSuffix?: string | undefined;
 }
 
 export interface PolicyRequest {
   /** Undefined for an unsigned request. */
   readonly principal: PrincipalNames | undefined;
-  /** Of the names in the bucket's policy or the trust policy. */
+  /** The holders of the names in the bucket's policy or the trust policy. */
   readonly holders?: Holders | undefined;
   readonly action: string;
   /** `arn:aws:s3:::bucket/key`. */
   readonly resource: string;
-  /** Means all objects under `resource`: an Allow must cover all, and a Deny need match one. */
+  /**
+   * Means all objects under `resource`: an Allow must cover all of them, and a Deny need match only
+   * one object.
+   */
   readonly isPrefix?: boolean;
   /** The action is part of an upload: it sets the tags or the ACL of the new object. */
   readonly isNew?: boolean;

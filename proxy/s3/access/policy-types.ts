@@ -1,7 +1,7 @@
 /** The statements of a parsed policy, and the bounds on its size. */
 
 export interface Statement {
-  /** Its number in the document, from 1, and its `Sid`. Both are for explanations. */
+  /** The statement's number in the document, from 1, and its `Sid`. Both are for explanations. */
   readonly position: number;
   readonly sid?: string;
   readonly allows: boolean;
@@ -14,7 +14,7 @@ export interface Statement {
   readonly conditions: readonly Condition[];
   /** The policy was written for MinIO, so `minio-rules.ts` applies. */
   readonly isMinio?: true;
-  /** It does not apply to signed requests, like a bucket policy in MinIO. */
+  /** The statement does not apply to signed requests, like a bucket policy in MinIO. */
   readonly isForAnonymous?: true;
 }
 

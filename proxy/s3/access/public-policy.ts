@@ -7,8 +7,8 @@ const sourceKeys =
 
 /**
  * A policy is public if it allows any principal without restricting it to fixed sources. As at
- * Amazon, address ranges are fixed up to a /8 of IPv4 and a /32 of IPv6, not counting private ones.
- * The limit is for the whole policy, so that splitting a range does not evade it.
+ * Amazon, address ranges are fixed up to a /8 of IPv4 and a /32 of IPv6, not counting private
+ * ranges. The limit is for the whole policy, so that splitting a range does not evade it.
  */
 export function isPublicPolicy(statements: readonly Statement[]): boolean {
   const ranges = new Set<string>();

@@ -41,7 +41,10 @@ function one(value: string | undefined): Values {
   return value === undefined ? undefined : [value];
 }
 
-/** Before a parameter's name, the key of its value without S3's default. Not for policies. */
+/**
+ * This prefix plus a parameter's name is the key of its value without S3's default. Policies cannot
+ * use such a key.
+ */
 export const queryKeyPrefix = 'query:';
 
 /** Maps lowercase keys to values; undefined if the request has none. */

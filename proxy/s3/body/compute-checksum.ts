@@ -1,4 +1,4 @@
-/** Computes the checksum of a body that has no declared one. */
+/** Computes the checksum of a body that has no declared checksum. */
 import type { BodySource, Fields } from '#objects';
 import {
   type ChecksumAlgorithm,

@@ -25,7 +25,7 @@ export class CrcCombiner {
   private readonly isWide: boolean;
   private readonly one: Value;
   private readonly factors = new Map<number, Value>();
-  /** x^8, and each the square of the one before. */
+  /** x^8, and then each power is the square of the previous power. */
   private readonly powers: Value[];
   private crc: Value = { high: 0, low: 0 };
 

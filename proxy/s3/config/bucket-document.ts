@@ -18,7 +18,7 @@ export interface DocumentCheckContext extends Configured {
 
 export interface DocumentHeader {
   readonly name: string;
-  /** Its name among the container's system fields. */
+  /** The name among the container's system fields. */
   readonly field: string;
   /** The allowed values. The first is the default. */
   readonly words: readonly [string, ...string[]];
@@ -27,21 +27,24 @@ export interface DocumentHeader {
 }
 
 export interface BucketDocument<T> {
-  /** Its name among the container's system fields. */
+  /** The document's name among the container's system fields. */
   readonly field: string;
   readonly schema: XmlSchema;
-  /** The response if there is no document: an error, or the content of a default one. */
+  /** The response if there is no document: an error, or the content of a default document. */
   readonly absent: { readonly error: S3Code } | { readonly inner: string };
   readonly parse: (root: XmlNode) => T;
   readonly render: (value: T) => string;
-  /** Turns the stored text into that of a response, where they differ. */
+  /** Converts the stored text into the text of a response, where they differ. */
   readonly shown?: (stored: string) => string;
   /** Checks that need more than the document; may be slow, may throw. */
   readonly check?: (value: T, around: DocumentCheckContext) => Promise<void> | void;
   /** Lets full devices accept the document, because it can delete objects. */
   readonly frees?: boolean;
   readonly header?: DocumentHeader;
-  /** Marks a document as validated. Earlier releases skipped unknown elements, and lack it. */
+  /**
+   * Marks a document as validated. Earlier releases skipped unknown elements, and did not set this
+   * field.
+   */
   readonly checkedField?: string;
 }
 

@@ -37,7 +37,7 @@ export interface RuleOption {
   readonly expireUploadsDays?: number | undefined;
 }
 
-/** What is absent stays as it is. */
+/** An absent option leaves its setting unchanged. */
 export interface BucketOptions {
   readonly versioning?: boolean | undefined;
   /** 0 removes the rule. */
@@ -47,7 +47,7 @@ export interface BucketOptions {
   readonly website?: boolean | undefined;
   /** Empty removes the rule. */
   readonly corsOrigins?: readonly string[] | undefined;
-  /** It turns versioning on, and cannot be removed. */
+  /** Object Lock enables versioning, and cannot be removed. */
   readonly objectLock?: LockOption | undefined;
   /** Other rules and tags are kept. */
   readonly lifecycleRules?: readonly RuleOption[] | undefined;
@@ -217,7 +217,7 @@ function tagsOf(present: Container, tags: TagList): string | undefined {
   return all.length === 0 ? undefined : taggingDocument.render(all);
 }
 
-/** A bucket that encrypts with a named key goes on using it. */
+/** A bucket that encrypts with a named key goes on using that key. */
 function encryptionOf({ system }: Container, isOn: boolean): string | undefined {
   const rule = { algorithm: 'AES256', keyId: undefined, bucketKey: false, blocked: [] } as const;
   return isOn ? (system[encryptionDocument.field] ?? encryptionDocument.render(rule)) : undefined;

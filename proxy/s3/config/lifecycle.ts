@@ -189,7 +189,7 @@ function parseRule(node: XmlNode): LifecycleRule {
     })),
   };
   checkActions(rule);
-  // A rule without an ID gets a deterministic one.
+  // A rule without an ID gets a deterministic ID.
   return { ...rule, id: input || hash('md5', JSON.stringify(rule)) };
 }
 

@@ -2,7 +2,8 @@
  * The dispatcher of S3. For each request:
  *
  * 1. The route's target finds what the request addresses, and has the authorizer authorize it.
- * 2. The authorizer checks the route's actions, and those of the inputs that the request carries.
+ * 2. The authorizer checks the route's actions, and the actions of the inputs that the request
+ *    carries.
  * 3. The handler runs with what the target found, within the memory budget, and sees only the
  *    declared inputs.
  * 4. The authorizer removes the response headers that the caller may not see.
@@ -127,12 +128,12 @@ export class Authorizer {
     this.withheld = rules.guarded;
   }
 
-  /** As it was sent. */
+  /** The request as it was sent. */
   get request(): S3Request {
     return this.permit.request;
   }
 
-  /** Undefined also if the route takes none. */
+  /** Undefined also if the route takes no version ID. */
   get versionId(): string | undefined {
     return this.rules.takesVersion ? this.request.query.get('versionId') : undefined;
   }
@@ -154,7 +155,10 @@ export class Authorizer {
     return new Authorizer({ ...this.request, ...changes }, this.rules, this.services);
   }
 
-  /** Not yet authorized. It is synchronous if the caller's own bucket is cached. */
+  /**
+   * The bucket is not yet authorized. The lookup is synchronous if the caller's own bucket is
+   * cached.
+   */
   findBucket(): Container | Promise<Container> {
     const { request } = this;
     checkVersionIdText(this.versionId);
@@ -239,7 +243,9 @@ export function lacksAction(what: string, action: Action): S3Failure {
   });
 }
 
-/** Not yet authorized. `expectedOwner` is the project that the client names, if any. */
+/**
+ * The bucket is not yet authorized. `expectedOwner` is the project that the client names, if any.
+ */
 export function findBucket(
   { request, services }: Pick<Authorizer, 'request' | 'services'>,
   name: string,

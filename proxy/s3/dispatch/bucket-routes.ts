@@ -124,7 +124,7 @@ const creation: Declaration = {
   ],
 };
 
-/** It applies to each key, and `versionId` stands for the key's `VersionId`. */
+/** This declaration applies to each key, and `versionId` stands for the key's `VersionId`. */
 const bulkDeletion: Declaration = {
   actions: ['s3:DeleteObject'],
   headers: { ...body, ...inputs.bypass },

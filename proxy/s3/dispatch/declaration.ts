@@ -28,28 +28,28 @@ export interface Secondary {
   readonly actions: readonly Action[];
   /** Such as `the source`. */
   readonly on: string;
-  /** The request needs no Allow of these, but fails on a Deny. */
+  /** The request needs no Allow of these actions, but fails on a Deny. */
   readonly unlessDenied?: true;
 }
 
-/** With `version`, the route needs the actions for versions in place of the plain ones. */
+/** With `version`, the route needs the actions for versions in place of the plain actions. */
 export type Need = 'none' | 'version' | Guard | Secondary;
 
 /** By lowercase name. A name that ends with `*` is a prefix, and cannot have a guard. */
 export type Inputs = Readonly<Record<string, Need>>;
 
 export interface Declaration {
-  /** The caller needs all of them. */
+  /** The caller needs all of these actions. */
   readonly actions: readonly [Action, ...Action[]];
   readonly headers: Inputs;
   readonly parameters: Inputs;
-  /** Of a form. Its other fields count as the headers of the same names. */
+  /** The inputs of a form. Its other fields count as the headers of the same names. */
   readonly fields?: Inputs;
   /** What the request's document, or the stored data, may lead to. */
   readonly uses?: readonly Secondary[];
   /** Response headers, which only a caller with the action gets. */
   readonly shows?: Readonly<Record<string, Action>>;
-  /** The request creates the object, so the inputs describe a new one. */
+  /** The request creates the object, so the inputs describe a new object. */
   readonly creates?: true;
   /** The route is a listing, and this parameter limits its entries. */
   readonly pageSize?: string;

@@ -76,7 +76,7 @@ export async function openContent(
   };
 }
 
-/** What a read of the content would say about it. */
+/** What a read of the content would say about the object. */
 export const onDescription: Target<FoundObject<ObjectInfo>> = async (authorizer) => {
   const { key, head } = authorizer.request;
   const customerKey = customerKeyOf(head);

@@ -29,7 +29,7 @@ const grantNames = ['full-control', 'read', 'write', 'read-acp', 'write-acp'].ma
 /** Where setting the ACL is the route's own action. */
 export const aclDocument = plain('x-amz-acl', ...grantNames);
 
-/** Many clients send one of these with every upload. */
+/** Many clients send one of these ACLs with every upload. */
 const unshared = /^(private|aws-exec-read|bucket-owner-(read|full-control))$/;
 
 export const cannedAcl = (action: Action): Guard => ({

@@ -10,12 +10,12 @@ import { s3Principal } from '../access/s3-principal.ts';
 import type { S3Request } from '../request/request.ts';
 
 export interface PermitObject extends AddressedObject {
-  /** The request creates it. */
+  /** The request creates the object. */
   readonly isNew?: boolean;
 }
 
 export class Permit {
-  /** As it was sent, since the conditions of policies see all of it. */
+  /** The request as it was sent, since the conditions of policies see all of it. */
   readonly request: S3Request;
   private readonly declared: ReadonlySet<Action> | undefined;
 
@@ -30,7 +30,10 @@ export class Permit {
     return new Permit({ ...this.request, ...changes }, this.declared);
   }
 
-  /** Without a container, the action is on the project, or on a bucket that it does not have. */
+  /**
+   * Without a container, the action is on the project, or on a bucket that the project does not
+   * have.
+   */
   may(action: Action, container: Container | undefined, object?: PermitObject): boolean {
     this.checkDeclared(action);
     return isAllowed(s3Principal(this.request), action, this.resourceOf(container, object));

@@ -21,7 +21,7 @@ import { onBucket } from './targets.ts';
 export interface PostedForm {
   readonly container: Container;
   readonly fields: ReadonlyMap<string, string>;
-  /** Fails if its length is outside the range of the form's policy. */
+  /** Reading fails if the file's length is outside the range of the form's policy. */
   readonly file: AsyncIterable<Buffer>;
 }
 

@@ -28,7 +28,7 @@ export function runHandler(running: Running, handle: () => Promise<S3Reply>): Pr
 
 const hasMetadata = ({ query }: S3Request) => query.get('metadata') === 'true';
 
-/** Rate limits apply to each object, and other listings must not wait for that. */
+/** Rate limits apply to each object, and other listings must not wait for those delays. */
 async function runSlowly(
   { request, services }: Running,
   bytes: number,

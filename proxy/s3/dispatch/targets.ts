@@ -49,7 +49,7 @@ export interface Listed {
 export const onListing: Target<Listed> = async (authorizer) => {
   const container = await onBucket(authorizer);
   const { permit, request } = authorizer;
-  // A budget for policies belongs to a request's head, and each object gets its own.
+  // A budget for policies belongs to a request's head, and each object gets its own budget.
   const may: Listed['may'] = (action, key, info) =>
     permit.with({ key, head: { ...request.head } }).maySee(action, container, { key, info });
   return { container, may };
@@ -217,7 +217,7 @@ async function tellUploader(
 }
 
 export interface Site {
-  /** Its project is disabled or deleted, which ends its redirects too. */
+  /** The site's project is disabled or deleted, which ends the site's redirects too. */
   readonly isDisabled: boolean;
   /** Undefined if the bucket has no website configuration. */
   readonly website: Website | undefined;

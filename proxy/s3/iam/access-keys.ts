@@ -3,7 +3,8 @@
  * like any other, and an index leads from its name to that ID. A new secret is a new key.
  *
  *  1. The key's ID is added to the index, and its record is written.
- *  2. The user's document lists the key in place of those of that name. Only a listed key works.
+ *  2. The user's document lists the key in place of the former keys of that name. Only a listed key
+ *     works.
  *  3. If another holder has taken the name meanwhile, the key is removed again.
  */
 import type { Records } from '#objects';
@@ -102,7 +103,7 @@ export interface KeyRef {
   readonly accessKey: string;
 }
 
-/** Returns the keys as they were. `change` returns undefined to remove one from the list. */
+/** Returns the keys as they were. `change` returns undefined to remove a key from the list. */
 export async function changeKey(
   store: IamStore,
   { account, userName, accessKey }: KeyRef,
@@ -124,7 +125,10 @@ export async function deleteKey(store: IamStore, key: KeyRef): Promise<void> {
     await store.putKey(id, undefined);
 }
 
-/** The IAM user that holds those service accounts. No request can give a user such a name. */
+/**
+ * The IAM user that holds a Keystone user's service accounts. No request can give a user such a
+ * name.
+ */
 export const holderNameOf = ({ userId, accessKey }: Parent): string =>
   `keystone:${userId}:${accessKey}`;
 

@@ -360,7 +360,7 @@ export class Accounts implements AccountKeys {
     return (await this.otherIssuers()).size > 0;
   }
 
-  /** The public keys of the regions that share IAM with this one. */
+  /** The public keys of the regions that share IAM with this region. */
   private async otherIssuers(): Promise<ReadonlySet<string>> {
     const nowMs = this.options.clock.monotonicMs();
     const change = Atomics.load(this.changes, 0);
@@ -376,7 +376,7 @@ export class Accounts implements AccountKeys {
   ): Promise<Identity> {
     const limits = session.policy === undefined ? {} : { sessionPolicy: session.policy };
     if (session.role === undefined) {
-      // The key has got a policy of its own since, which this one must not replace.
+      // The key has since got a policy of its own, which the session's policy must not replace.
       if (session.policy !== undefined && base.sessionPolicy !== undefined)
         throw new S3Failure('InvalidToken');
       const ofCredentials = { [keystoneGround + session.base]: {} };
@@ -446,7 +446,7 @@ export class Accounts implements AccountKeys {
     return { ...anonymousIn(ownerId(account)), userId, userName, userPath, ...permissions };
   }
 
-  /** The inline policies, and the current versions of the attached ones. */
+  /** The inline policies, and the current versions of the attached policies. */
   private async grantsOf(
     account: string,
     holder: User | Group | Role,

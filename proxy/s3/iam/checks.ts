@@ -7,7 +7,7 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Query } from './query.ts';
 
-/** `account` is the one in which the policy applies; by default the caller's. */
+/** `account` is the account in which the policy applies; by default the caller's. */
 export async function checkPolicy(
   { accounts, caller }: Pick<Query, 'accounts'> & Partial<Pick<Query, 'caller'>>,
   text: string,

@@ -17,7 +17,7 @@ interface Entity {
   readonly shared?: Sharing;
 }
 
-/** Of each kind in one account. No quota counts their records. */
+/** The limit for each kind in one account. No quota counts their records. */
 const entitiesMax = 5_000;
 
 export interface EntityStoreOptions<E extends Entity> {
@@ -46,7 +46,7 @@ export class EntityStore<E extends Entity> {
     return text === undefined ? undefined : this.parse(text);
   }
 
-  /** `name` is the last one known. The entity may have been renamed since. */
+  /** `name` is the last known name. The entity may have been renamed since. */
   async findById(
     account: string,
     { id, name }: Record<'id' | 'name', string>,
@@ -121,7 +121,7 @@ export class EntityStore<E extends Entity> {
     );
   }
 
-  /** `check` may throw to prevent the deletion. That of a shared entity is noted first. */
+  /** `check` may throw to prevent the deletion. The deletion of a shared entity is noted first. */
   async remove(account: string, name: string, check: (present: E) => void): Promise<void> {
     const { sharing } = this.options;
     let noted: string | undefined;

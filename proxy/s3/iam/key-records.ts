@@ -14,7 +14,9 @@ export interface ListedKey {
 export const isAccessKey = (text: string): boolean =>
   /^[!-~]{3,128}$/.test(text) && !/[/,:=]/.test(text);
 
-/** Only the first is in force. Others exist if two regions gave out the name independently. */
+/**
+ * Only the first key is in force. Other keys exist if two regions gave out the name independently.
+ */
 export async function* listedKeys(store: IamStore, accessKey: string): AsyncGenerator<ListedKey> {
   async function* withIds(ids: readonly string[]) {
     for (const id of ids) {

@@ -1,4 +1,4 @@
-/** The AWS managed policies and MinIO's built-in ones, which every account has. */
+/** The AWS managed policies and MinIO's built-in policies, which every account has. */
 import { asMinioPolicy } from '../minio/policies.ts';
 
 const documentOf = (...Statement: readonly object[]): string =>
@@ -39,7 +39,7 @@ const ofAws: Readonly<Record<string, string>> = {
   [`${prefix}IAMReadOnlyAccess`]: document(['iam:Get*', 'iam:List*']),
 };
 
-/** Those that ListPolicies shows. */
+/** The managed policies that ListPolicies shows. */
 export const managedArns: readonly string[] = Object.keys(ofAws);
 
 const policies = new Map([
@@ -53,5 +53,5 @@ export function managedPolicy(arn: string): string | undefined {
   return policies.get(arn);
 }
 
-/** Their creation date. */
+/** The creation date of these policies. */
 export const managedSinceMs = Date.UTC(2026, 0, 1);

@@ -34,7 +34,10 @@ export interface NamedPolicy {
   readonly own?: Policy;
 }
 
-/** By its exact name, as in MinIO. The account's own policy replaces a built-in one. */
+/**
+ * Finds a policy by its exact name, as in MinIO. The account's own policy replaces a built-in
+ * policy.
+ */
 export async function findNamed(
   store: IamStore,
   account: string,

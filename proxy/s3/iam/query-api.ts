@@ -77,7 +77,7 @@ async function run(
     const audit = (details: Readonly<Record<string, string>>) => {
       request.trace.details = details;
     };
-    // Its caller is known only once the token is verified.
+    // The caller is known only once the token is verified.
     const query = { ...unsigned, openId, providers, audit };
     return await assumeRoleWithWebIdentity(viewOf(query, stsDeclarations[name]));
   }

@@ -57,16 +57,23 @@ const session = {
   untilMs: Type.Number(),
   /** The access key that requested the session. Deleting it ends the session. */
   base: Type.String(),
-  /** Tells that key from a later one of the same name and secret. Earlier releases omit it. */
+  /**
+   * Distinguishes that key from a later key of the same name and secret. Earlier releases omit this
+   * field.
+   */
   baseId: Type.Optional(Type.String()),
   ...SessionStep.properties,
-  /** The sessions that led to this one, oldest first. It ends with any of their roles. */
+  /**
+   * The sessions that led to this session, oldest first. The session ends with any of their roles.
+   */
   via: Type.Optional(Type.Array(SessionStep)),
 };
 const EncryptedSession = Type.Object({
   ...session,
   secret: Type.String(),
-  /** The secret is derived from that of `base`. In tokens of earlier releases it is random. */
+  /**
+   * The secret is derived from the secret of `base`. In tokens of earlier releases it is random.
+   */
   isDerived: Type.Optional(Type.Boolean()),
   web: Type.Optional(WebSession),
 });
@@ -74,7 +81,7 @@ const SignedSession = Type.Object(session);
 export type Session = Static<typeof SignedSession> & Partial<Static<typeof EncryptedSession>>;
 
 export interface TokenKeys {
-  /** Only its present key counts, so a replacement ends all sessions. */
+  /** Only the secret's present key counts, so a replacement ends all sessions. */
   readonly secret: MasterSecret;
   /** Added to `secret` for session tokens. A new value ends all sessions. */
   readonly sessionKey?: (() => string | undefined) | undefined;
@@ -94,7 +101,9 @@ const cachedLengthMax = 4 * 1024 * 1024;
 /** PKCS #8 of an Ed25519 key, up to its seed (RFC 8410). */
 const pkcs8Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
 
-/** A signed token is readable, so its secret key is derived from that of the requesting key. */
+/**
+ * A signed token is readable, so its secret key is derived from the secret of the requesting key.
+ */
 export function sessionSecret(baseSecret: string, accessKey: string): string {
   const digest = createHmac('sha256', baseSecret).update(`pileus session ${accessKey}`).digest();
   return digest.toString('base64', 0, 30);

@@ -68,7 +68,7 @@ export class SharingRecords {
     return listAll(this.records, accounts);
   }
 
-  /** Whether `accounts` includes those that only an earlier release has changed. */
+  /** Whether `accounts` includes the accounts that only an earlier release has changed. */
   async isDiscovered(): Promise<boolean> {
     return (await this.records.find(discovery)) !== undefined;
   }
@@ -77,7 +77,7 @@ export class SharingRecords {
     return this.records.put(discovery, '');
   }
 
-  /** The absence of a document alone proves no deletion: a listing can miss a renamed one. */
+  /** The absence of a document alone proves no deletion: a listing can miss a renamed document. */
   noteDeletion(account: string, id: string, step: 'begun' | 'done'): Promise<void> {
     return this.records.put({ ...deletionsOf(account), name: id }, step, { frees: true });
   }

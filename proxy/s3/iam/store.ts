@@ -12,7 +12,7 @@ const common = {
   id: Type.String(),
   path: Type.String(),
   createdMs: Type.Number(),
-  /** Counts the changes by requests, so that a compare-and-set notices one that was undone. */
+  /** Counts the changes by requests, so that a compare-and-set notices a change that was undone. */
   revision: Type.Optional(Type.Number()),
   /** Not checked, because every request of a role's session reads it. */
   shared: Type.Optional(Type.Unsafe<Sharing>(Type.Unknown())),
@@ -131,7 +131,7 @@ export function groundsIn(entity: User | Group | Role | Policy, ...fields: strin
   return Object.fromEntries(fields.map((field) => [`${entity.id} ${field}`, seen]));
 }
 
-/** Records the ID that a reference means, and forgets those of references that are gone. */
+/** Records the ID that a reference means, and forgets the IDs of references that are gone. */
 export function withReferent<T extends Pick<User, 'attached' | 'groups' | 'referents'>>(
   holder: T,
   reference: string,

@@ -20,9 +20,9 @@ export interface IamUserPath {
 export interface IamUserState extends IamUserPath {
   readonly id: string;
   readonly enabled: boolean;
-  /** Those that a policy of `bucketPolicy` opens. */
+  /** The buckets that a policy of `bucketPolicy` opens. */
   readonly buckets: readonly { readonly name: string; readonly read_only: boolean }[];
-  /** The names of its other policies and of its groups. */
+  /** The names of the user's other policies and of its groups. */
   readonly policies: readonly string[];
 }
 
@@ -31,7 +31,7 @@ interface KeySecret {
   readonly secret: string;
 }
 
-/** What is absent stays, and a new key's secret is then random. */
+/** An absent field is left unchanged. Without a secret, a new key gets a random secret. */
 interface KeyChange {
   readonly accessKey: string;
   readonly secret?: string | undefined;
@@ -79,7 +79,7 @@ export function iamUserAdmin(options: AccountsOptions) {
           if (parentOf(user) === undefined) users.push(stateOf(account, user));
         return users;
       }),
-    /** The keys of all users. With a bucket, without those that are only for other buckets. */
+    /** The keys of all users. With a bucket, omits the keys that are only for other buckets. */
     credentials: (account: string, bucket?: string) =>
       reads((accounts) => listCredentials(accounts, options.records, { account, bucket })),
     find: ({ account, name }: IamUserPath) =>
@@ -132,7 +132,7 @@ export function iamUserAdmin(options: AccountsOptions) {
         await accounts.changed(account);
         return { user: user.name, parentId: parentOf(user)?.userId, projectId: ownerId(account) };
       }),
-    /** Its inline policies that are no grants, and the keys that have the given secrets. */
+    /** The user's inline policies that are not grants, and the keys that have the given secrets. */
     compare: ({ account, name }: IamUserPath, secrets: readonly KeySecret[]) =>
       reads(async (accounts) => {
         const user = await accounts.store.users.get(account, name);

@@ -1,4 +1,4 @@
-/** Writes inventories daily, weekly and when they are configured, one file per turn. */
+/** Writes inventories daily, weekly and when they are configured, one file per visit. */
 
 import { hash } from 'node:crypto';
 import { isInFuture, type Logger } from '#common';
@@ -68,7 +68,10 @@ async function visit(context: ReportContext, source: Container): Promise<boolean
   return true;
 }
 
-/** Continues the stored report of this configuration, or begins one. True when it is finished. */
+/**
+ * Continues the stored report of this configuration, or begins a report. True when the report is
+ * finished.
+ */
 async function writeFile(
   context: ReportContext,
   { source, inventory, mark }: { source: Container; inventory: Inventory; mark: string },

@@ -28,7 +28,7 @@ export interface Report {
 }
 
 const pageMax = 1_000;
-/** A file ends with the page that reaches one of these. Its text is held in memory. */
+/** A file ends with the page that reaches one of these limits. Its text is held in memory. */
 const filePagesMax = 100;
 const fileBytesMax = 16 * 1024 * 1024;
 const readsInFlightMax = 32;
@@ -182,7 +182,7 @@ async function readFile(
     await inParallel([...entries.entries()], readsInFlightMax, async ([at, entry]) => {
       if (!inventory.allVersions && (!entry.isLatest || entry.isDeleteMarker)) return;
       lines[at] = await csvRow(context, source, { entry, inventory }).catch((error: unknown) => {
-        // Deleted since it was listed.
+        // The object was deleted since it was listed.
         if (isFailure(error, 'missing')) return '';
         throw error;
       });

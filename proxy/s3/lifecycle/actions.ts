@@ -17,7 +17,7 @@ import { replicationStatus } from '../replication/status.ts';
 import type { LifecycleContext } from './context.ts';
 
 export interface LifecycleCandidate {
-  /** As it was when its rules were read. */
+  /** The bucket as it was when its rules were read. */
   readonly container: Container;
   readonly name: string;
   /** Absent for the current version. */
@@ -51,7 +51,7 @@ function awaitsReplication(details: DeletionCandidate): boolean {
   return status === 'PENDING' || status === 'FAILED';
 }
 
-/** False when it is no longer due. */
+/** False when the expiry is no longer due. */
 export async function expire(
   { objects, notifier, requests, skipped }: LifecycleContext,
   { container, name, ...version }: LifecycleCandidate,

@@ -19,7 +19,7 @@ import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.
 /** State across pages: the key, the time of its last listed version, and its noncurrent count. */
 interface Run {
   readonly name: string;
-  /** When the next newer version was created, which made this one noncurrent. */
+  /** When the next newer version was created, which made this version noncurrent. */
   readonly supersededUs: number;
   readonly older: number;
 }
@@ -69,9 +69,11 @@ export async function expireVersions(
 interface Visit {
   readonly entry: VersionSummary;
   readonly rules: readonly LifecycleRule[];
-  /** The versions of the name that were listed before it. */
+  /** The versions of the name that were listed before this version. */
   readonly before: Run;
-  /** No older version of the name follows on this page. The deletion checks the others. */
+  /**
+   * No older version of the name follows on this page. The deletion checks the remaining versions.
+   */
   readonly isLast: boolean;
 }
 

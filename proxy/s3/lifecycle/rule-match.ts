@@ -27,7 +27,9 @@ export function matchesObject(filter: LifecycleFilter, object: FilterSubject): b
 const smallBytes = 131_072;
 const archives: ReadonlySet<string> = new Set(['GLACIER', 'DEEP_ARCHIVE']);
 
-/** Small objects are not transitioned, unless the rule has a size filter or predates that. */
+/**
+ * Small objects are not transitioned, unless the rule has a size filter or predates this default.
+ */
 export function mayTransition(
   { system }: Pick<Container, 'system'>,
   { filter }: LifecycleRule,

@@ -29,7 +29,10 @@ import { archivePrefixOf, isOn, notImplemented, relativePath } from './extension
 import { readArchive } from './read-archive.ts';
 
 const option = 'x-amz-meta-minio-snowball-';
-/** These describe the archive. The other headers, such as tags and locks, apply to each object. */
+/**
+ * These headers describe the archive. The other headers, such as tags and locks, apply to each
+ * object.
+ */
 const ofArchive =
   /^(content-|transfer-encoding$|x-amz-(checksum-|sdk-checksum|trailer|decoded-|meta-(minio-)?snowball-))/;
 const paxPrefix = 'minio.metadata.';
@@ -105,7 +108,7 @@ class Extraction {
       for await (const { header, body } of readArchive(archive)) {
         await this.pacer.pause();
         const path = relativePath(header.name);
-        // Of two entries with one name, the later one wins.
+        // Of two entries with one name, the later entry wins.
         await running.get(path);
         if (running.size >= inFlightMax) await Promise.race(running.values());
         if (errors.length > 0) break;

@@ -34,10 +34,10 @@ const parameters: ReadonlyMap<string, Refusal> = new Map<string, Refusal>([
   ),
 ]);
 
-/** A replicating MinIO server sends these. Its replicas are stored as new versions. */
+/** A replicating MinIO server sends these headers. Its replicas are stored as new versions. */
 const ofReplica =
   /^x-minio-(source-(mtime|etag|replication-(request|\w+-timestamp))|replication-actual-object-size)$/;
-/** These only ask a MinIO server for more detail, or not to forward the request. */
+/** These headers only ask a MinIO server for more detail, or not to forward the request. */
 const advisory =
   /^x-minio-(source-proxy-request|check-replication-ready|lifecycleconfig-updatedat)$/;
 const creations = new Set(['PutObject', 'CopyObject', 'CreateMultipartUpload']);
@@ -65,11 +65,11 @@ export function refuseMinioExtensions(
     throw notImplemented('setting of the version ID (?versionId)', keepIdentity);
 }
 
-/** A replica of an archive that was stored as an object stays one. */
+/** A replica of an archive that was stored as an object stays an object. */
 export const isArchive = ({ head }: S3Request): boolean =>
   isOn(head, autoExtractHeader) && !head.headers.has(replicaHeader);
 
-/** Where the files of an archive go. It is empty, or ends with a slash. */
+/** Where the files of an archive go. The prefix is empty, or ends with a slash. */
 export function archivePrefixOf({ head }: S3Request): string {
   const prefix = head.headers.get('x-amz-meta-minio-snowball-prefix') ?? '';
   return relativePath(`${Buffer.from(prefix, 'latin1').toString()}/`);

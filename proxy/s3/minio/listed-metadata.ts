@@ -40,7 +40,7 @@ export async function withMetadata<Entry extends ObjectListEntry>(
   if (request.query.get('metadata') !== 'true') return { page, metadata: none };
   const rendered = new Map<ObjectSummary, string>();
   let [count, length] = [0, 0];
-  // The entries start in order, so those that are counted are the first.
+  // The entries start in order, so the counted entries are the first entries.
   await inParallel<ObjectListEntry>(page.entries, inFlightMax, async (entry) => {
     if (length > pageLengthMax) return;
     count += 1;

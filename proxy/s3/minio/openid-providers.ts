@@ -10,7 +10,7 @@ export interface OpenIdProvider extends OpenIdClient {
   readonly project: string;
   /** The claim that names the policies. */
   readonly claim: string;
-  /** Replace the claim. Every user of the provider gets them, under `roleArn`. */
+  /** These policies replace the claim. Every user of the provider gets them, under `roleArn`. */
   readonly policies: readonly string[];
   readonly roleArn: string;
 }

@@ -42,7 +42,7 @@ export const asMinioPolicy = (text: string): string =>
 export const asWritten = (text: string): string =>
   rewrite(text, (id, Statement) => ({ Id: id || undefined, Statement }));
 
-/** MinIO's clients send one to say that a key has no policy of its own. */
+/** MinIO's clients send an empty policy to say that a key has no policy of its own. */
 export const isEmptyPolicy = (document: unknown): boolean =>
   isObject(document) &&
   listOf(document.Statement).length === 0 &&

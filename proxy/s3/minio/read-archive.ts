@@ -33,7 +33,7 @@ const compressions: readonly Compression[] = [
 
 export async function* readArchive(archive: StagedBody): AsyncGenerator<ArchiveEntry> {
   const [, name, create] = await compressionOf(archive);
-  // Any frame may ask for the largest window, whatever the first one says.
+  // Any frame may ask for the largest window, whatever the first frame says.
   await needMemory(extractionBytes + (name === 'Zstandard' ? 2 ** windowLogMax : 0));
   const decompress = create?.();
   const source = Readable.from(archive.read(), { objectMode: false });

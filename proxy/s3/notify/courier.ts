@@ -1,4 +1,6 @@
-/** What the queues of one worker share: it turns outcomes into events, and sends them. */
+/**
+ * What the queues of one worker share: the courier converts outcomes into events, and sends them.
+ */
 
 import { setMaxListeners } from 'node:events';
 import {
@@ -35,9 +37,9 @@ import {
 export interface CourierOptions {
   readonly objects: Pick<ObjectService, 'records' | 'containers' | 'objects' | 'versions'>;
   readonly targets: TargetDirectory;
-  /** While it is closed, events stay queued as if the target were down. */
+  /** While this gate is closed, events stay queued as if the target were down. */
   readonly outgoing?: OutgoingGate | undefined;
-  /** Without it, a target's projects are known only by ID. */
+  /** If absent, a target's projects are known only by ID. */
   readonly authenticator?: Pick<Authenticator, 'findOwner'>;
   readonly settings: Pick<S3Settings, 'notificationsMax' | 'region'>;
   readonly clock: Clock;
@@ -46,7 +48,7 @@ export interface CourierOptions {
   readonly metrics: Metrics;
 }
 
-/** For each target. The queues bound the waiters. */
+/** The limits of each target's gate. The queues bound the waiters. */
 const gateOptions = { name: 'notifications', inFlightMax: 16, waitingMax: 1_000_000 };
 const closeMs = 5_000;
 
@@ -57,7 +59,7 @@ export class Courier implements QueueParts {
   private readonly options: CourierOptions;
   private readonly report: BacklogReport;
   private readonly closer = new AbortController();
-  /** Separate, so that a target that is down delays no other. */
+  /** Each target has its own gate, so that a target that is down delays no other target. */
   private readonly gates = new Map<string, FairGate>();
   /** By name: since when this worker has found no such target. */
   private readonly missingMs = new Map<string, number>();
@@ -134,7 +136,9 @@ export class Courier implements QueueParts {
     return 0;
   }
 
-  /** `settle` waits for the deliveries in progress. Slow ones are cut off, and stay queued. */
+  /**
+   * `settle` waits for the deliveries in progress. Slow deliveries are cut off, and stay queued.
+   */
   async close(settle: () => Promise<void>): Promise<void> {
     this.closer.abort();
     const settled = settle();

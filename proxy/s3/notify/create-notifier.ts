@@ -232,7 +232,7 @@ class Outbox {
     if (events.length === 0) return queue.discard(slot);
     const committed = { ...entry, intent: undefined, events };
     try {
-      // The change is made, so full devices must take this too.
+      // The change is made, so full devices must accept this write too.
       await queue.store(slot, committed, { frees: true });
       await this.worker.queues.cover(queue);
     } finally {

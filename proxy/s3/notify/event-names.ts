@@ -19,7 +19,7 @@ const updates = [
   'ObjectAcl:Put',
   'LifecycleTransition',
 ] as const;
-/** MinIO's. */
+/** These events exist only in MinIO. */
 const accesses = [
   'ObjectAccessed:Get',
   'ObjectAccessed:Head',
@@ -56,7 +56,10 @@ export const amazonEvents = inRules([
   ...['ObjectCreated:*', 'ObjectRemoved:*', 'LifecycleExpiration:*', 'ObjectTagging:*'],
 ]);
 export const accessEvents = inRules([...accesses, 'ObjectAccessed:*']);
-/** These, and some of Amazon's, select the events that have another name in MinIO's format. */
+/**
+ * These names, and some of Amazon's names, select the events that have another name in MinIO's
+ * format.
+ */
 export const minioEvents = inRules([...Object.values(minioNames), 'ObjectTransition:*']);
 
 /** The name under which a target gets the event. Undefined unless `selected` has it. */

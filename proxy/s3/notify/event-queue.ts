@@ -2,10 +2,11 @@
  * The stored events of one project for one target, from one worker, and their delivery.
  *
  * Each entry is a row in a numbered slot. The worker that created the queue is its only writer, so
- * it knows the slots in use without listing them, and reuses those that it has emptied. Tombstones
- * therefore number as many as the longest backlog, not as all events.
+ * it knows the slots in use without listing them, and reuses the slots that it has emptied.
+ * Tombstones therefore number as many as the longest backlog, not as all events.
  *
- * A new entry is sent at once. One that fails is retried with backoff, and delays no new one.
+ * A new entry is sent at once. An entry that fails is retried with backoff, and delays no new
+ * entry.
  */
 import { backoffMs, type Clock, messageOf, systemCodeOf, type Timer } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
@@ -173,7 +174,7 @@ export class EventQueue {
   }
 
   private async remove(slot: number, sent: string | undefined): Promise<void> {
-    // A writer that was taken for dead may have reused the slot.
+    // A writer that was presumed dead may have reused the slot.
     if (this.isAdopted) await this.replace(slot, sent, undefined);
     else {
       await this.parts.records.delete(this.keyOf(slot));

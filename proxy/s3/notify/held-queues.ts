@@ -1,12 +1,13 @@
 /**
  * The queues that one worker delivers, and the lease through which others find them.
  *
- * 1. While a worker has queues, it rewrites its lease, which lists them, and reads the others.
+ * 1. While a worker has queues, it rewrites its lease, which lists them, and reads the other
+ *    leases.
  * 2. A request relies on a stored entry only if a renewal that lists its queue started less than
  *    `coveredMs` ago, or starts afterwards.
  * 3. A main thread adopts the queues of a lease that was released, or is unchanged for `expiryMs`.
- *    It lists them in its own lease, removes them from the other by compare-and-set, and only then
- *    reads their rows.
+ *    It lists them in its own lease, removes them from the other lease by compare-and-set, and only
+ *    then reads their rows.
  *
  * So an entry is either written before the adopter reads, or listed by a later renewal. The lease
  * is not a fence: a worker that was only slow continues, and some events are sent twice.
@@ -70,7 +71,7 @@ export class HeldQueues {
     return queue;
   }
 
-  /** Step 2: before the first entry is stored, and after each. */
+  /** Step 2: before the first entry is stored, and after each entry. */
   async cover(queue: EventQueue): Promise<void> {
     const renewedMs = this.renewedMs.get(queue) ?? Number.NEGATIVE_INFINITY;
     const isCovered = this.parts.clock.monotonicMs() - renewedMs < coveredMs;
@@ -106,7 +107,7 @@ export class HeldQueues {
     return queue.size + (this.elsewhere.get(backlogKey(queue.name)) ?? 0);
   }
 
-  /** Of the whole cluster. */
+  /** The summaries of the whole cluster. */
   summaries(): readonly QueueSummary[] {
     const own = [...this.own.values()].map(({ queue }) => queue.summary());
     return [...own, ...this.foreignSummaries()];
@@ -180,7 +181,7 @@ export class HeldQueues {
       if (queue.size === 0 && queue.isLoaded) this.adopted.delete(queue);
   }
 
-  /** Step 1. It starts after the call, and one runs at a time. */
+  /** Step 1. A renewal starts after the call, and only one runs at a time. */
   private sync(): Promise<void> {
     if (this.nextSync !== undefined) return this.nextSync;
     const next = this.lastSync.then(async () => {
@@ -191,7 +192,7 @@ export class HeldQueues {
       for (const queue of queues) this.renewedMs.set(queue, startedMs);
     });
     this.nextSync = next;
-    // Its callers get the failure.
+    // The callers of this renewal get the failure.
     this.lastSync = next.catch(() => undefined);
     return next;
   }

@@ -7,7 +7,7 @@ export interface ObjectDetails {
   readonly size?: number;
   readonly etag?: string;
   readonly versionId?: string | undefined;
-  /** These two are stored only for MinIO's format. */
+  /** This field and the next are stored only for MinIO's format. */
   readonly contentType?: string;
   readonly metadata?: Fields;
 }
@@ -18,7 +18,7 @@ export interface Outcome extends ObjectDetails {
 }
 
 export interface QueuedEvent extends ObjectDetails {
-  /** As the target knows it, without `s3:`. */
+  /** The event's name as the target knows it, without `s3:`. */
   readonly name: string;
   readonly timeUs: number;
   /** Orders the events of one key. */
@@ -33,7 +33,7 @@ export interface Intent {
   readonly versionId?: string | undefined;
 }
 
-/** What one request causes under one rule. It has an intent until its events are known. */
+/** What one request causes under one rule. The entry has an intent until its events are known. */
 export interface QueueEntry {
   readonly rule: string;
   readonly bucket: string;

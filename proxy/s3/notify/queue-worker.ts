@@ -37,7 +37,7 @@ export class QueueWorker {
     this.wake();
   }
 
-  /** As that of `HeldQueues`. */
+  /** See `HeldQueues.append`. */
   async append(...call: Parameters<HeldQueues['append']>): ReturnType<HeldQueues['append']> {
     try {
       return await this.queues.append(...call);
@@ -75,7 +75,8 @@ export class QueueWorker {
   private async maintain(): Promise<void> {
     const { targets, isMainThread, isPaused } = this.options;
     if (!isMainThread) return this.queues.isIdle ? undefined : await this.queues.renew();
-    // Before anything that can fail, since other workers take an old lease for a dead worker's.
+    // Renews before anything that can fail, since other workers assume that the worker of an old
+    // lease is dead.
     const isRenewed = this.isWatching || !this.queues.isIdle;
     if (isRenewed) await this.queues.renew();
     await targets.maintain();

@@ -1,6 +1,6 @@
 /**
- * Finds out from the storage what an interrupted change did. Its client got no answer, or an error.
- * In doubt an event is sent, because receivers must tolerate duplicates anyway.
+ * Finds out from the storage what an interrupted change did. The change's client got no answer, or
+ * an error. In doubt an event is sent, because receivers must tolerate duplicates anyway.
  *
  * The event of such a change can still be missing: if the key is written or deleted again before
  * the recovery, if the machines' clocks disagree, if disks are completely full, read-only or
@@ -46,7 +46,7 @@ const takesNoWrites = (error: unknown): boolean =>
 
 function blocksOnlyRewrite(error: unknown): boolean {
   if (!isFailure(error)) return false;
-  // One such replica suffices while another is down.
+  // One replica that takes no writes suffices while another is down.
   if (error.cause instanceof AggregateError && error.cause.errors.some(takesNoWrites)) return true;
   return takesNoWrites(error) || error.code === 'update-contended' || error.facts.handoff === true;
 }
@@ -101,7 +101,7 @@ class KeyState {
     }
   }
 
-  /** Those that were written since the change started, oldest first. */
+  /** The versions that were written since the change started, oldest first. */
   async newVersions(): Promise<readonly VersionSummary[]> {
     if (this.container === undefined) return [];
     const { key, startedUs } = this.change;

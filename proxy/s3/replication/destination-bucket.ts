@@ -59,7 +59,10 @@ export async function getDestination(
   return target;
 }
 
-/** A lock binds the destination's owner, so it needs the permission to set one. Tags need none. */
+/**
+ * A lock binds the destination's owner, so copying it needs the permission to set a lock. Tags need
+ * no permission.
+ */
 export function checkMayCopyFields(
   replicating: Replicating,
   target: Container,

@@ -70,7 +70,7 @@ export async function hasForeignVersion(
 ): Promise<boolean | undefined> {
   const { ref, info, isDeleteMarker } = source;
   const send = senderTo(await getStore(parts, source), source);
-  // 400 is the answer to an ID of another store's form, and 405 that for a delete marker.
+  // 400 is the answer to an ID of another store's form, and 405 is the answer for a delete marker.
   const head = (query: string) => send(query, { method: 'HEAD' }, [400, 403, 404, 405]);
   const response = await head(`?versionId=${uriEncode(ref.versionId, false)}`);
   const { status, headers } = response;
@@ -80,7 +80,7 @@ export async function hasForeignVersion(
     return status === 405 || (isSameId && headers['x-amz-delete-marker'] === 'true');
   if (ref.versionId !== 'null') return status < 300 && isSameId;
   if (isSameContent(response, info)) return true;
-  // An import without versions takes the current one, also if the source has versions by now.
+  // An import without versions takes the current version, also if the source has versions by now.
   return importOriginOf(info) !== undefined && isSameContent(await head(''), info);
 }
 

@@ -71,7 +71,7 @@ export async function hasLocalVersion(
   const isSame = (there: Omit<ListedVersion, 'order'> | undefined) =>
     there?.isDeleteMarker === isDeleteMarker && there.info.etag === info.etag;
   if (isSame(await objects.versions.find({ ...ref, container }))) return true;
-  // An import without versions takes the current one.
+  // An import without versions takes the current version.
   if (ref.versionId === 'null' && importOriginOf(info) !== undefined)
     for await (const current of objects.versions.list({ ...ref, container }))
       return isSame(current);

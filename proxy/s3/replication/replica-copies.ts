@@ -12,7 +12,7 @@ type Replica = Pick<ReplicaSource, 'ref' | 'rule' | 'replicaId'>;
 
 const rangeBytesMax = 8 * 1024 * 1024;
 
-/** A version's receipt names its replica. A disabled rule still says where that is. */
+/** A version's receipt names its replica. A disabled rule still says where the replica is. */
 export const replicaCopies =
   (parts: Parts): CopySource =>
   async (container, info) => {

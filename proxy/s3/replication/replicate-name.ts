@@ -93,7 +93,7 @@ async function checkImported(
   });
   if (found === 'withdrawn') return 'wait';
   if (found === 'present') {
-    // The tags and locks of a client follow, but never those that the import has brought.
+    // Tags and locks that a client has set are replicated, but never the imported values.
     const isChanged = !isDeleteMarker && target !== '' && importOriginOf(info) === undefined;
     [source.status, source.replicaId] = [isChanged ? 'PENDING' : 'COMPLETED', ownIdOf(source)];
     await note(parts, source, source);

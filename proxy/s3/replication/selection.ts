@@ -66,7 +66,7 @@ function selectionOf(container: Container, rule: ReplicationRule): Selection {
   return { arn, prefix, tags, takesMarkers, takesKms, kmsKey, priority, fromUs };
 }
 
-/** The enabled rules and the former ones. */
+/** The enabled rules and the former rules. */
 export const selectionsOf = (container: Container): readonly Selection[] => [
   ...enabledRules(container).map((rule) => selectionOf(container, rule)),
   ...formerRules(container),
@@ -74,7 +74,7 @@ export const selectionsOf = (container: Container): readonly Selection[] => [
 
 /**
  * The system fields for a new configuration. An unchanged rule keeps its start time, and every
- * other enabled rule becomes a former one. `limit` may drop former rules.
+ * other enabled rule becomes a former rule. `limit` may drop former rules.
  */
 export function selectionFields(
   container: Container,
@@ -111,7 +111,7 @@ function select(selections: readonly Selection[], { info, isDeleteMarker }: Vers
   const { versionId = 'null', system, name } = info;
   if (system[replicaField] === versionId || system[byRuleField] !== undefined) return [];
   const tags = new Map(tagsOf(system));
-  // A client's copy inherits the time of an import, and has a later one of its own.
+  // A client's copy inherits the time of an import, and has a later time of its own.
   const atUs = Math.max(versionTimeUs(versionId), importedTimeUs(info) ?? 0);
   const matching = selections.filter(
     (one) =>
@@ -130,7 +130,7 @@ function select(selections: readonly Selection[], { info, isDeleteMarker }: Vers
 
 /**
  * For each destination that must receive the version, the present rule that says how to write it.
- * That rule is disabled only if all for its destination are.
+ * That rule is disabled only if all rules for its destination are disabled.
  */
 export function rulesFor(container: Container, version: Version): readonly ReplicationRule[] {
   const selections = selectionsOf(container).filter(({ isAbandoned }) => !isAbandoned);

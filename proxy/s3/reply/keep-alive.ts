@@ -15,9 +15,9 @@ const firstMs = 20_000;
 const everyMs = 10_000;
 
 /**
- * `work` yields a document. `known` are the headers that do not depend on it. Clients look for an
- * error document only after a copy, and would take it for an empty result elsewhere, so with
- * `no error document` a late failure aborts the response.
+ * `work` yields a document. `known` are the headers that do not depend on the document. Clients
+ * look for an error document only after a copy, and would mistake it for an empty result elsewhere,
+ * so with `no error document` a late failure aborts the response.
  */
 export async function keepingAlive(
   request: Pick<S3Request, 'head' | 'requestId' | 'hostId'> & { readonly trace?: Trace },

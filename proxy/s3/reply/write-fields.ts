@@ -63,7 +63,7 @@ function redirectOf(location: string | undefined): Readonly<Record<string, strin
   return { [redirectField]: location };
 }
 
-/** Empty for a private object of the bucket's owner. Otherwise it includes the owner. */
+/** Empty for a private object of the bucket's owner. Otherwise the ACL includes the owner. */
 async function aclOfWrite(
   request: S3Request,
   container: Container,

@@ -1,4 +1,7 @@
-/** Conditional requests (RFC 9110 §13). The object service checks those of writes atomically. */
+/**
+ * Conditional requests (RFC 9110 §13). The object service checks the conditions of writes
+ * atomically.
+ */
 import { isFailure } from '#common';
 import { trimBlanks } from '#common/http/header-text';
 import type { ObjectInfo, WriteConditions } from '#objects';

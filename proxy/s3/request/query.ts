@@ -37,7 +37,7 @@ export function decodePercent(raw: string): string {
   }
 }
 
-/** The raw query without its other parameters. Repeated ones are kept. */
+/** The raw query without its other parameters. Repeated parameters are kept. */
 export function onlyParameters(raw: string, names: Iterable<string>): string {
   const kept = new Set(names);
   const pieces = raw.split('&');

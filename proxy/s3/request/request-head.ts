@@ -28,8 +28,8 @@ export function readHead(method: string, url: string, rawHeaders: readonly strin
 }
 
 /**
- * Clients send an option that is not set as an empty header. These keep their meaning when empty:
- * metadata is stored, and a condition, a source or a key for encryption must not be dropped.
+ * Clients send an option that is not set as an empty header. These headers keep their meaning when
+ * empty: metadata is stored, and a condition, a source or a key for encryption must not be dropped.
  */
 const neverEmpty =
   /^x-amz-(meta-|copy-source|checksum-(?!mode|algorithm|type)|if-|server-side-encryption-customer)/;

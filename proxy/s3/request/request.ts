@@ -28,7 +28,7 @@ export interface S3Request extends Pick<AccessCaller, 'rules' | 'accountStates'>
   /** Undefined for an unsigned request. */
   readonly caller: Caller | undefined;
   readonly payload: PayloadPlan;
-  /** How it was signed; undefined for an unsigned request. */
+  /** How the request was signed; undefined for an unsigned request. */
   readonly signature: SignatureDetails | undefined;
   /** The lock in a request document, keyed by the equivalent header names. */
   readonly requestLock?: Readonly<Record<string, string>>;

@@ -51,7 +51,7 @@ export const subresources: ReadonlySet<string> = new Set([
 export interface V2Resource {
   /** A virtual-hosted bucket, which is part of the resource but not of the path. */
   readonly virtualBucket: string | undefined;
-  /** Signs `?policy=` as `policy`, like Go clients, instead of `policy=`, like Python ones. */
+  /** Signs `?policy=` as `policy`, like Go clients, instead of `policy=`, like Python clients. */
   readonly bareWhenEmpty?: boolean;
   /** Signs `/bucket` as `/bucket/`, as boto does, or the reverse. */
   readonly otherEnding?: boolean;

@@ -132,7 +132,7 @@ export function parseCredential(text: string, refuse: Refuse): CredentialScope {
     throw refuse(
       `incorrect date format "${date ?? ''}". This date in the credential must be in the format "yyyyMMdd".`,
     );
-  // Some clients without a configured region sign for an empty one.
+  // Some clients without a configured region sign for an empty region.
   if (region === undefined || region.length > 64) throw refuse('the region is too long.');
   if (service !== 's3' && service !== 'sts' && service !== 'iam')
     throw refuse(`incorrect service "${service ?? ''}". This endpoint belongs to "s3".`);

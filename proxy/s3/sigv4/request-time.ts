@@ -33,7 +33,10 @@ export function amzDateOf(ms: number): string {
   return isoTime(ms).replace(/[-:]|\.\d+/g, '');
 }
 
-/** An HTTP date (RFC 9110 §5.6.7, all three forms are understood); undefined when it is none. */
+/**
+ * An HTTP date (RFC 9110 §5.6.7, all three forms are understood); undefined when the text is not a
+ * date.
+ */
 export function parseHttpDate(text: string): number | undefined {
   if (!/^[A-Za-z]{3,9},? /.test(text)) return undefined;
   const ms = Date.parse(text);

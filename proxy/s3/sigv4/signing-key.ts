@@ -83,7 +83,7 @@ export class SigningKeys {
     if (beginning.length <= beginningMax) this.proven.set(beginning, proven);
   }
 
-  /** The secret is compared too, so that a changed one never hits the cache. */
+  /** The secret is compared too, so that a changed secret never hits the cache. */
   get(scope: CredentialScope, secret: string): SigningKey {
     const name = `${scope.accessKey}/${scope.date}/${scope.region}/${scope.service}`;
     const known = this.known.get(name);

@@ -30,7 +30,7 @@ export async function deleteItem(page: TaskPage, item: TaskItem): Promise<Outcom
     const query = { versionId };
     return await send({ operation: 'DeleteObject', container, key, query }, async (acting) => {
       acting.need('s3:DeleteObjectVersion', container, { key });
-      // The ID `null` also names an object that has replaced the selected one.
+      // The ID `null` also names an object that has replaced the selected object.
       const isReusable = versionId === 'null' && task.action === 'delete';
       const conditions = isReusable && {
         conditions: {
@@ -45,7 +45,7 @@ export async function deleteItem(page: TaskPage, item: TaskItem): Promise<Outcom
   }
   const info = await findInfo(page, container, key);
   if (info === undefined || hasChanged(page, item, info)) {
-    // The outcome tells of the object, so it needs the right too.
+    // The outcome reveals something about the object, so it needs the right too.
     await send({ operation: 'HeadObject', container, key }, async (acting) =>
       acting.need('s3:DeleteObject', container, { key }),
     );
@@ -54,7 +54,7 @@ export async function deleteItem(page: TaskPage, item: TaskItem): Promise<Outcom
   return await deleteWithSegments(page, { container, info, depth: 1 });
 }
 
-/** By default it spares an object that has replaced `info`. */
+/** By default this spares an object that has replaced `info`. */
 export function deleteCurrent(
   { send }: TaskPage,
   container: Container,

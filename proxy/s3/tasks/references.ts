@@ -17,7 +17,7 @@ import type { TaskPage } from './task-page.ts';
 export interface References {
   /** The system fields that name the new places. */
   readonly system?: Fields;
-  /** The manifest that names the new places, if any segment has one. */
+  /** The manifest that names the new places, if any segment has a new place. */
   readonly manifest?: Buffer;
   /** A segment or the link's target is not part of the task, so a copy would depend on it. */
   readonly refersToOthers?: boolean;

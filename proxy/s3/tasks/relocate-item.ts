@@ -6,8 +6,8 @@
  * 3. For a move, delete the source, unless a client has changed it since step 1. If only its tags,
  *    ACL or lock have changed, begin again.
  *
- * Step 2 checks the rights of the whole move, so the task's own copy commits it: the rest is done
- * whatever has become of those rights.
+ * Step 2 checks the rights of the whole move, so the task's own copy commits the move: the rest is
+ * done whatever has become of those rights.
  */
 import { isFailure } from '#common';
 import { isLocked, keepsLocks, type ObjectInfo, type TaskItem } from '#objects';

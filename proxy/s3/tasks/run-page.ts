@@ -1,4 +1,7 @@
-/** One turn of a task: it checks a batch, works through the stored one, or lists the next. */
+/**
+ * One visit to a task, which checks a batch, works through the stored batch, or lists the next
+ * batch.
+ */
 import { inParallel, isFailure } from '#common';
 import type { ObjectTask, TaskItem, TaskProblem, TaskVisit } from '#objects';
 import { deleteBucket } from '../operations/bucket/delete-bucket.ts';
@@ -12,7 +15,7 @@ import { reasons, type TaskPage } from './task-page.ts';
 import { findSender, operatorSender, type TaskParts } from './task-requests.ts';
 
 const itemsInFlightMax = 16;
-/** No further object is begun after this time, so that other tasks get their turn. */
+/** No further object is begun after this time, so that other tasks get their share. */
 const pageMsMax = 400;
 const problemsMax = 10;
 

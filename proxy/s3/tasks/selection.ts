@@ -11,7 +11,7 @@ export const isSelected = ({ selection }: Pick<Scope, 'selection'>, key: string)
 export const targetKey = ({ target }: Pick<Scope, 'target'>, key: string): string =>
   target === undefined ? key : target.to + key.slice(target.from.length);
 
-/** In the order of their keys, and without the entries that another one includes. */
+/** The entries in the order of their keys, and without the entries that another entry includes. */
 export function withoutOverlaps(selection: readonly Selected[]): Selected[] {
   const sorted = selection.toSorted(
     (a, b) =>

@@ -50,7 +50,7 @@ export async function findInfo(
 export const hasChanged = ({ task }: TaskPage, { etag }: TaskItem, info: ObjectInfo): boolean =>
   info.modifiedUs > task.asOfUs || (etag !== undefined && etag !== publicEtag(info));
 
-/** These change without a new modification time. */
+/** These fields change without a new modification time. */
 export const mutableFields = [tagsField, aclField, ...lockFields];
 
 /** The conditions hold only for this very object. */

@@ -1,6 +1,7 @@
 /**
- * The requests of a task. They pass the listener's pipeline as a client's do, so they take the
- * project's turns, pay its rate limits, and appear in the request log under the user's name.
+ * The requests of a task. They pass the listener's pipeline as a client's do, so they count towards
+ * the project's share in fair queuing, pay its rate limits, and appear in the request log under the
+ * user's name.
  */
 import { Buffer } from 'node:buffer';
 import { type Clock, type Random, randomHex } from '#common';
@@ -43,7 +44,7 @@ export interface TaskRequest {
   readonly container: Container;
   readonly key?: string;
   readonly query?: Readonly<Record<string, string>>;
-  /** It completes a step whose rights have been checked, so no policy binds it. */
+  /** The request completes a step whose rights have been checked, so no policy binds it. */
   readonly isGranted?: boolean;
 }
 

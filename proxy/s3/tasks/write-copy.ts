@@ -91,7 +91,7 @@ async function storeAgain(copying: Copying, { system, manifest }: References) {
     length: manifest?.length ?? info.size,
     ...(manifest === undefined && { copyOf: { object: stored } }),
     kind: info.kind === 'multipart' ? 'plain' : info.kind,
-    // The checksum of a multipart object may be made of those of its parts.
+    // The checksum of a multipart object may be made of its parts' checksums.
     checksums: manifest === undefined && info.kind !== 'multipart' ? info.checksums : {},
     system: { ...systemOfCopy(page, info, acting), ...system },
   });

@@ -124,7 +124,8 @@ const completedPart = group({
   PartNumber: required(text),
   ETag: required(text),
   ...Object.fromEntries(checksumAlgorithms.map((name) => [`Checksum${name.toUpperCase()}`, text])),
-  // Clients that resume an upload send these back from ListParts. The ETag identifies the part.
+  // Clients that resume an upload send these elements back from ListParts. The ETag identifies the
+  // part.
   LastModified: text,
   Size: text,
 });

@@ -194,7 +194,7 @@ function referenceEnd(bytes: Buffer, start: number, textEnd: number): number {
   throw malformedXml('a literal & must be written as &amp;');
 }
 
-/** Of the reference whose name is in this range. */
+/** The code point of the reference whose name is in this range. */
 function codePointOf(bytes: Buffer, start: number, end: number): number {
   const isNumber = bytes[start] === numberSign;
   const isHex = isNumber && bytes[start + 1] === byteOf('x');

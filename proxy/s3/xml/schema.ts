@@ -19,12 +19,15 @@ export interface Shape {
   readonly words?: readonly string[];
   readonly isRepeated?: boolean;
   readonly isRequired?: boolean;
-  /** Set for a feature that is not implemented: the values that turn it off. */
+  /** Set for a feature that is not implemented: the values that disable it. */
   readonly offValues?: readonly string[];
 }
 
 export interface XmlSchema {
-  /** Its name in responses. In a request it can have any, since the route selects the schema. */
+  /**
+   * The root element's name in responses. A request may use any name, since the route selects the
+   * schema.
+   */
   readonly root: string;
   /** Counts opening and closing tags. A document may have as many attributes. */
   readonly tagsMax: number;

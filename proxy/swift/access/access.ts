@@ -13,11 +13,11 @@ export function authorize(caller: Caller, action: Action, resource: Resource): v
   if (effectOf(caller, action, resource) !== 'allow') throw denial(caller, resource.account);
 }
 
-/** It notes a refusal as the reason for the request's error. */
+/** Notes a refusal as the reason for the request's error. */
 export const effectOf = (caller: Caller, action: Action, resource: Resource): Decision['effect'] =>
   enforce(swiftPrincipal(caller), action, resource).effect;
 
-/** Where a refusal does not fail the request. */
+/** For checks in which a refusal does not fail the request. */
 export const isPermitted = (caller: Caller, action: Action, resource: Resource): boolean =>
   decide(swiftPrincipal(caller), action, resource).effect === 'allow';
 

@@ -13,7 +13,10 @@ import { asSigner, checkSigner, StoredSigner } from './signing-keys.ts';
 /** docs/formats/credential-record.md */
 const ShareLink = Type.Object({
   container: Type.String(),
-  /** The bucket has another after its links were ended, and so has a later one of its name. */
+  /**
+   * The bucket has another generation after its links were ended, and so has a later bucket of its
+   * name.
+   */
   generation: Type.String(),
   object: Type.String(),
   signer: StoredSigner,

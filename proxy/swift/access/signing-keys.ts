@@ -64,12 +64,15 @@ export const StoredSigner = Type.Object({
   byAcl: Type.Optional(Type.Boolean()),
   /** The other users who were shown the key. It works only while they are enabled. */
   readers: Type.Optional(Type.Array(Type.String())),
-  /** Release 0.7 wrote none, and showed the key to all owners. */
+  /** Release 0.7 wrote no record, and showed the key to all owners. */
   record: Type.Optional(CredentialRecord),
 });
 export type StoredSigner = Static<typeof StoredSigner>;
 
-/** With the key's digest, since an earlier release replaces the key and leaves this field. */
+/**
+ * The signer is stored with the key's digest, since an earlier release replaces the key and leaves
+ * this field.
+ */
 const keySigner = Compile(Type.Object({ digest: Type.String(), ...StoredSigner.properties }));
 
 const readersMax = 32;
@@ -275,7 +278,7 @@ export function withSigners(
     const key = set.get(name);
     if (key !== undefined || removed.has(name)) delete next[signerField(name)];
     if (key === undefined || setter === undefined) continue;
-    // Setting the same key again, under either name, takes it from none of its readers.
+    // Setting the same key again, under either name, keeps all its readers.
     const known = signingKeyNames.flatMap(
       (one) => storedSignerOf({ metadata: { [one]: key }, system }, one)?.readers ?? [],
     );

@@ -62,7 +62,7 @@ export function reaperWork(
   return walkBuckets(reaping, {
     name: 'account reaper',
     everyMs,
-    // What a round has finished is gone, so it needs no position among the accounts.
+    // What a round has finished is gone, so the round needs no position among the accounts.
     async *buckets(_, skipped) {
       for await (const note of allNotes(objects, deletedSet))
         try {
@@ -75,7 +75,9 @@ export function reaperWork(
   });
 }
 
-/** Yields the account's containers, and removes it if they are all finished after their turns. */
+/**
+ * Yields the account's containers, and removes the account if all are finished after their visits.
+ */
 async function* reap(reaping: Reaping, note: Note): AsyncIterable<ContainerName> {
   const { objects, clock, kept } = reaping;
   const { accounts } = objects;

@@ -170,7 +170,7 @@ export const deleteAccount: Operation<SwiftRequest> = async (request, services) 
   const marked = await accounts.update(name, ({ system }) => ({ system: { ...mark, ...system } }), {
     frees: true,
   });
-  // Also when the request is repeated: the first may have failed between the two writes.
+  // Also when the request is repeated: the first request may have failed between the two writes.
   await queueAccountForReaping(services, marked);
   if (isDeleted(before)) throw refusal('not-found');
   return { status: 204, headers: htmlHeaders };

@@ -173,10 +173,10 @@ async function checkContainerLimit(
   throw refusal('forbidden', `Reached container limit of ${max}`, htmlHeaders);
 }
 
-/** A change of these is in force on every member before it is acknowledged. */
+/** A change of these headers is in force on every member before it is acknowledged. */
 const binding = /^x-container-(read|write|sync-(key|to)|meta-temp-url-key(-2)?)$/;
 
-/** Also without a change: `Last-Modified` is the time of the last PUT or POST. */
+/** Writes even without a change: `Last-Modified` is the time of the last PUT or POST. */
 async function changeContainer(
   request: ContainerRequest,
   services: OperationServices,

@@ -1,6 +1,6 @@
 /**
  * Reads and renders a listing a page at a time. Swift's clients take a short listing for the last
- * one, so a long one cannot be cut, and is streamed instead.
+ * page, so a long listing cannot be cut, and is streamed instead.
  */
 import type { Buffer } from 'node:buffer';
 import { buildAnswer, type Clock, listingBytes, pageEntriesMax } from '#common';
@@ -19,7 +19,7 @@ export interface ListingPage<Entry, Marker> {
 
 export interface ListingSource<Entry, Marker> {
   readonly limit: number;
-  /** It may be called again for the same page. */
+  /** `read` may be called again for the same page. */
   read(limit: number, after: Marker | undefined): Promise<ListingPage<Entry, Marker>>;
 }
 

@@ -16,7 +16,7 @@ export const findRealmKey = (settings: SyncSettings, realm: string): string | un
 /** A remote container, and the key that authenticates writes to its cluster. */
 export interface SyncTarget {
   readonly realm: string;
-  /** `/v1/account/container` there. */
+  /** `/v1/account/container` at the remote cluster. */
   readonly path: string;
   readonly url: string;
 }

@@ -56,7 +56,7 @@ export async function syncName(job: SyncJob, name: string): Promise<void> {
     throw error;
   });
   if (stored !== undefined) return await sendObject(job, stored);
-  // A tombstone alone is no reason to delete: an aborted upload leaves one too.
+  // A tombstone alone is no reason to delete: an aborted upload leaves a tombstone too.
   const value = await readNote(objects, set, name);
   if (value === undefined || value.endsWith(' sent')) return;
   await send(job, name, { method: 'DELETE', timeUs: Number(value) });
@@ -129,7 +129,8 @@ async function send(job: SyncJob, name: string, what: Sending): Promise<Answer |
       timestamp: Number(headers['x-timestamp']),
       etag: String(headers.etag).replaceAll('"', ''),
     };
-  // A newer object at the target (409), or one already deleted (404), counts as success.
+  // A newer object at the target (409), or an object that is already deleted (404), counts as
+  // success.
   if (statusCode === 409 || (statusCode === 404 && method === 'DELETE')) return undefined;
   if (method === 'HEAD' && !isThrottled(statusCode)) return undefined;
   throw failure(

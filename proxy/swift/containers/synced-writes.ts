@@ -82,7 +82,8 @@ async function noteIfCurrent(
   });
   if (present === undefined) return;
   if (versionId !== undefined && versionId !== (present.versionId ?? 'null')) return;
-  // Timestamps have a resolution of 10 µs. Recording a synced request's own would reject its retry.
+  // Timestamps have a resolution of 10 µs. Recording a synced request's own timestamp would reject
+  // its retry.
   const timeUs =
     syncedUs === undefined ? Math.max(clock.nowUs(), present.modifiedUs + 10) : syncedUs - 1;
   await writeDeletionNote(objects, ref, timeUs);

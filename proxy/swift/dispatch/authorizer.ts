@@ -2,7 +2,8 @@
  * The dispatcher of Swift, which every request and subrequest reaches after the stages.
  *
  * 1. The route's target finds what the request addresses, and has the authorizer authorize it.
- * 2. The authorizer checks the route's action, and those of the inputs that the request carries.
+ * 2. The authorizer checks the route's action, and the actions of the inputs that the request
+ *    carries.
  * 3. The handler runs with what the target found, and sees only the declared inputs.
  * 4. The authorizer removes the response headers that the caller may not see.
  *

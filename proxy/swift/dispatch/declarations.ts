@@ -5,7 +5,7 @@ import type { SwiftRequest } from '../swift-request.ts';
 /** An input that is a second operation. An empty value counts too, since it removes a setting. */
 export interface Guard {
   readonly actions: readonly Action[];
-  /** As in Swift, a caller who is no owner is not refused, but its header has no effect. */
+  /** As in Swift, a caller who is not an owner is not refused, but its header has no effect. */
   readonly isDropped?: true;
   /** An empty value is the same as none. */
   readonly unlessEmpty?: true;
@@ -19,7 +19,7 @@ export interface Secondary {
 
 export type Need = 'none' | Guard | Secondary;
 
-/** By lowercase name, which covers its `x-remove-` form. One that ends with `*` is a prefix. */
+/** By lowercase name, which covers its `x-remove-` form. A name that ends with `*` is a prefix. */
 export type Inputs = Readonly<Record<string, Need>>;
 
 export interface Declaration {
@@ -190,7 +190,7 @@ export const declarations = {
     parameters: {
       heartbeat: 'none',
       'multipart-manifest': { actions: ['s3:GetObject'], on: 'each segment' },
-      // It makes that version current, where any reader of the object sees it.
+      // This parameter makes that version current, where any reader of the object sees it.
       'version-id': { actions: ['s3:GetObjectVersion', 's3:DeleteObjectVersion'] },
     },
   },

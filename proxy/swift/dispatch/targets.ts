@@ -75,7 +75,7 @@ export const onSettings: Target<ContainerRequest, Settings> = async (authorizer,
 };
 
 export interface Deletion {
-  /** Undefined if it cannot be opened. It may still have a deletion to finish. */
+  /** Undefined if the container cannot be opened. It may still have a deletion to finish. */
   readonly container: Container | undefined;
   remove(): Promise<void>;
 }

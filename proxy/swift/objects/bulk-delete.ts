@@ -87,7 +87,7 @@ export interface Target {
   /** `container[/object]`; undefined when it cannot be decoded. */
   readonly path: string | undefined;
   readonly query?: Query;
-  /** The expected ETags. An object with another one is kept, and counts as not found. */
+  /** The expected ETags. An object with another ETag is kept, and counts as not found. */
   readonly ifMatch?: readonly string[];
 }
 

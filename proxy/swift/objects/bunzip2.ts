@@ -66,7 +66,7 @@ class Input {
 
 /** A block's output as runs of equal bytes, of which it has no more than symbols. */
 class Runs {
-  /** Each has its byte in the lowest eight bits, and its length above them. */
+  /** Each run has its byte in the lowest eight bits, and its length above them. */
   private readonly runs = new Uint32Array(symbolsMax);
   private count = 0;
 

@@ -27,7 +27,7 @@ import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './b
 import { queueExpiry } from './expirer.ts';
 
 const segmentsBufferedMax = 10_000;
-/** A symlink's own ETag. The manifest has that of its target. */
+/** A symlink's own ETag. The manifest has the ETag of the symlink's target. */
 const etagOfNothing = 'd41d8cd98f00b204e9800998ecf8427e';
 
 const etagsOf = ({ hash = '' }: ManifestSegment): readonly string[] => [hash, etagOfNothing];
@@ -43,11 +43,14 @@ interface Deletion {
   readonly services: SwiftServices;
   readonly tally: DeleteTally;
   readonly segments: Target[];
-  /** Depth first, each after those that it refers to. */
+  /** In depth-first order: each manifest follows the manifests that it refers to. */
   readonly manifests: Target[];
 }
 
-/** `DELETE …?multipart-manifest=delete`: all segments, also nested ones, then the manifest. */
+/**
+ * `DELETE …?multipart-manifest=delete`: all segments, also those of nested manifests, then the
+ * manifest.
+ */
 export async function deleteLarge(
   request: ObjectRequest,
   next: SwiftHandler,
@@ -133,7 +136,7 @@ async function deleteLater(
   return await next(subRequest(request, { method: 'DELETE', ...sub }));
 }
 
-/** Swift has none here. They let a client spare an object that replaced the one it has seen. */
+/** Swift has no conditions here. They let a client spare an object that has been replaced. */
 function conditionsOf({ exchange }: ObjectRequest): WriteConditions {
   const ifMatch = parseEtags(headerOf(exchange, 'if-match'));
   const ifUnmodifiedSinceS = parseSeconds(headerOf(exchange, 'if-unmodified-since'));
@@ -147,7 +150,7 @@ function ofVersion(version: string | undefined): Pick<Target, 'query'> {
   return version === undefined ? {} : { query: new Map([['version-id', version]]) };
 }
 
-/** `nested`: the entry by which another manifest refers to this one. */
+/** `nested`: the entry by which another manifest refers to this manifest. */
 async function collect(deletion: Deletion, path: string, nested?: ManifestSegment): Promise<void> {
   const { request, services, segments, manifests, tally } = deletion;
   if (segments.length + manifests.length > segmentsBufferedMax)

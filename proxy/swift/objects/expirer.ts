@@ -3,12 +3,13 @@
  *
  * A write with an expiry first adds a note to the set of the hour when it is due
  * (`stages/expirer.ts`), and so does each region that receives the object. The job processes the
- * hours in order, and advances past empty ones. Each deletion is a compare-and-set, so an object
+ * hours in order, and advances past empty hours. Each deletion is a compare-and-set, so an object
  * that was rewritten meanwhile is kept.
  *
  * A step handles one page of notes and stores its position, so a round survives a restart.
  *
- * Only hours that have certainly passed are left. A cursor in the future is rewound.
+ * The job moves past an hour only when the hour has certainly passed. A cursor in the future is
+ * rewound.
  */
 
 import {
@@ -93,7 +94,7 @@ export class Expirer implements BackgroundWork {
     const { objects } = this.services;
     this.round ??= await this.openRound();
     const { round } = this;
-    // Only now, so that the cursor is stored before the first note that has to wait.
+    // Checked only now, so that the cursor is stored before the first note that has to wait.
     if (round === undefined || objects.holdsExpiry()) return 'idle';
     const range = { after: round.after, limit: pageMax };
     const coversPassedHour = round.after === '' && round.hour < this.passedHour();
@@ -159,7 +160,9 @@ export class Expirer implements BackgroundWork {
     this.cursor = { stored: hour, hour };
   }
 
-  /** An object that cannot be deleted keeps `firstHour` at its hour, and holds up no other. */
+  /**
+   * An object that cannot be deleted keeps `firstHour` at its hour, and holds up no other object.
+   */
   private async leaveHour(round: Round, wasEmpty: boolean): Promise<void> {
     const { hour } = round;
     if (hour === round.firstHour) {
@@ -212,14 +215,14 @@ export class Expirer implements BackgroundWork {
     const container = await containers.open(noted.account, noted.container);
     const ref = { container, name: noted.object };
     try {
-      // An expired object counts as absent, so this condition protects any live one.
+      // An expired object counts as absent, so this condition protects any live object.
       await objects.delete(ref, { conditions: { ifNoneMatch: ['*'] }, leaves: 'nothing' });
     } catch (error) {
       if (!isFailure(error) || error.code !== 'condition-failed') throw error;
       // A write that failed may have replaced the note of the object's own time.
       const { deleteAtS } = await objects.head(ref).catch((cause: unknown) => {
         if (!isFailure(cause, 'missing')) throw cause;
-        // It has expired here, but not yet by the clock of an asynchronous bucket's home.
+        // The object has expired here, but not yet by the clock of an asynchronous bucket's home.
         return { deleteAtS: Math.floor(this.services.clock.latestUs() / 1_000_000) };
       });
       if (deleteAtS !== undefined)

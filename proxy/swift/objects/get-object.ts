@@ -97,7 +97,7 @@ async function answer(
   else if (info.versionId !== undefined) headers['X-Object-Version-Id'] = info.versionId;
   const asManifest = query.get('multipart-manifest') === 'get';
   if (isMultipart(info) && asManifest) {
-    // Its parts are not objects, so the manifest lists no segments.
+    // A multipart object's parts are not objects, so the manifest lists no segments.
     headers['Content-Type'] = 'application/json; charset=utf-8';
     return { status: 200, headers: { ...headers, 'content-length': 2 }, body: Buffer.from('[]') };
   }

@@ -121,7 +121,7 @@ class ManifestProblems extends SwiftRefusal {
 
 interface ResolvedSegment {
   readonly segment: ManifestSegment;
-  /** Bytes that it adds to the whole. */
+  /** The bytes that the segment adds to the large object. */
   readonly length: number;
   readonly problems: readonly (readonly [string, string])[];
 }

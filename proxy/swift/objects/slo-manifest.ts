@@ -9,7 +9,10 @@ import { textOfBody } from '../text-of-body.ts';
 import type { ByteRange } from './range.ts';
 
 export const segmentsMax = 1_000;
-/** A segment has up to five. Parsing takes about 100 bytes for each, however short it is. */
+/**
+ * A segment has up to five values. Parsing takes about 100 bytes for each value, however short it
+ * is.
+ */
 const valuesMax = 50_000;
 
 export type DeclaredSegment =

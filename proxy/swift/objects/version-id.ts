@@ -12,7 +12,7 @@ export const deleteMarkerType = 'application/x-deleted;swift_versions_deleted=1'
 export const isVersionId = (id: string, container: Container): boolean =>
   (hasImport(container) ? /^[!-~]{1,1024}$/ : /^(?:null|[0-9a-f]{32})$/).test(id);
 
-/** The version that the request names; undefined for the current one. */
+/** The version that the request names; undefined for the current version. */
 export function readVersionId({ query }: ObjectRequest, container: Container): string | undefined {
   const id = query.get('version-id');
   if (id === undefined) return undefined;

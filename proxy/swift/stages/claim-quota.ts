@@ -40,8 +40,9 @@ async function claimed(
 }
 
 /**
- * For the write itself. The copy of an archived version has not passed the stages, so the object
- * service claims for it. Any other request has no claim only if the pipeline has no quota stage.
+ * The quota claim for the write itself. The copy of an archived version has not passed the stages,
+ * so the object service claims for it. Any other request has no claim only if the pipeline has no
+ * quota stage.
  */
 export function quotaOf({ found, internal }: ObjectRequest): { readonly quota?: QuotaClaim } {
   return internal?.restoring === true ? {} : { quota: found.quota ?? unlimitedClaim };

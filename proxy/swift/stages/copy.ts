@@ -176,7 +176,7 @@ function sinkQuery({ query }: ObjectRequest, { reply, isManifest }: Source): Swi
   return isManifest && isStatic ? new Map([...rest, ['multipart-manifest', 'put']]) : rest;
 }
 
-/** These describe the source's storage or transfer, and are never copied. */
+/** These headers describe the source's storage or transfer, and are never copied. */
 const sourceOnly = new Set([
   'x-static-large-object',
   'x-object-manifest',

@@ -14,7 +14,10 @@ import {
 } from '../swift-request.ts';
 import { isTrue } from '../text.ts';
 
-/** `True` or `False`. A container inherits it from its account, and that from the settings. */
+/**
+ * `True` or `False`. A container inherits the value from its account, and the account from the
+ * settings.
+ */
 const quotedField = 'rfc-compliant-etags';
 
 export function createEtagQuoter(services: SwiftServices): SwiftStage {

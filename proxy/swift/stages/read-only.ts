@@ -26,7 +26,7 @@ export function createReadOnly(services: SwiftServices): SwiftStage {
       exchange.method === 'COPY' ? headerOf(exchange, 'destination-account') : undefined;
     return header === undefined ? path.account : (decodePercent(header) ?? path.account);
   };
-  /** The setting itself stays writable, or it could never be turned off. */
+  /** The setting itself stays writable, or it could never be disabled. */
   const setsSwitch = ({ exchange, path, caller }: SwiftRequest) =>
     exchange.method === 'POST' &&
     path.container === undefined &&

@@ -29,7 +29,7 @@ import {
 import { encodePercent, titleCase } from '../text.ts';
 import { folderPageHeader } from './static-web.ts';
 
-/** They would let the bearer reach objects that the signature does not name. */
+/** These headers would let the bearer reach objects that the signature does not name. */
 const disallowed = ['x-object-manifest', 'x-symlink-target', 'x-copy-from'];
 
 type TempUrlRequest = ObjectRequest | ContainerRequest;

@@ -32,7 +32,7 @@ async function summary({ accounts, caller }: Query): Promise<string> {
   return wrap('SummaryMap', entries);
 }
 
-/** Clients list these before they delete a user or a role. They are always empty. */
+/** Clients list these resources before they delete a user or a role. They are always empty. */
 const none: Readonly<Record<string, string>> = {
   ListAccountAliases: 'AccountAliases',
   ListInstanceProfiles: 'InstanceProfiles',

@@ -37,7 +37,7 @@ function renderKey(user: string, key: Key, secret?: string): string {
     element('Status', key.active ? 'Active' : 'Inactive') +
     optionalElement('SecretAccessKey', secret) +
     element('CreateDate', timeText(key.createdMs)) +
-    // AWS has neither, and its SDKs skip them.
+    // AWS has neither element, and its SDKs skip them.
     optionalElement('Name', key.name) +
     optionalElement('Expiration', key.expiresMs === undefined ? undefined : timeText(key.expiresMs))
   );

@@ -58,7 +58,7 @@ export async function authorizeCall(
   return groundsOf(caller, decision);
 }
 
-/** The ARN that the call addresses, and the one that an update gives the entity. */
+/** The ARN that the call addresses, and the ARN that an update gives the entity. */
 async function resourcesOf(
   call: Call,
   { on: kind, isOwnByDefault, parameters }: Declaration,
@@ -100,7 +100,9 @@ export interface AssumedRole {
   readonly request: NonNullable<SessionRole['request']>;
 }
 
-/** Undefined for a session without a role. It gains nothing, so only a Deny prevents it. */
+/**
+ * Undefined for a session without a role. Such a session gains nothing, so only a Deny prevents it.
+ */
 export async function authorizeAssumption(call: Call): Promise<AssumedRole | undefined> {
   const { caller } = call;
   const action = 'sts:AssumeRole';

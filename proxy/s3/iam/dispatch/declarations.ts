@@ -10,7 +10,7 @@ export interface Declaration {
   readonly on?: EntityKind;
   /** Without `UserName`, the call is about the caller. */
   readonly isOwnByDefault?: true;
-  /** The action that each needs too. A name that ends with `*` is a prefix. */
+  /** The action that each parameter also needs. A name that ends with `*` is a prefix. */
   readonly parameters: Readonly<Record<string, Action | 'none'>>;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Turns what requests have changed in the documents into writes of registers:
+ * Converts what requests have changed in the documents into writes of registers:
  *
  *  1. The changed fields are stamped in the document itself, by compare-and-set. A request that
- *     changes one again, even back to its former value, thus gets a later stamp.
+ *     changes a field again, even back to its former value, thus gets a later stamp.
  *  2. The stamped fields are merged into the registers, which is idempotent.
  *
  * `write-documents.ts` removes the stamps.
@@ -22,7 +22,7 @@ export interface AccountState {
   readonly documents: readonly Stored[];
   /** The notes of deletions by ID. They were read after the documents. */
   readonly deletions: ReadonlyMap<string, string>;
-  /** Read last. */
+  /** The registers, which are read last. */
   readonly registers: StoredRegisters;
 }
 
@@ -149,7 +149,7 @@ function heardAtCreation(site: IamSite, wasAlone: boolean): string[] | undefined
   return home === 'reachable' || heard.length === peers.length ? undefined : heard;
 }
 
-/** Origins are stored first, so that no key is shared without its own. */
+/** Origins are stored first, so that no key is shared without its origin. */
 async function storeChanges(
   { store }: IamSite,
   registers: StoredRegisters,
@@ -168,7 +168,7 @@ async function storeChanges(
   const knewOf = knownKeys(originsIn(registers.all));
   const others = changes.filter((change) => !isOrigin(change) && isNew(change));
   await registers.merge(others.map((change) => write(change, knewOf(change.name))));
-  // From now on, the keys that this one creates refer to it instead of inheriting its grounds.
+  // From now on, the keys that this key creates refer to it instead of inheriting its grounds.
   await inParallel(origins, writesInFlightMax, ({ name }) =>
     store.changeKey(entityOf(name), ({ grounds: _, wasAlone: __, ...key }) => key),
   );

@@ -16,7 +16,7 @@ import { shortHash } from './registers.ts';
 
 export type Document = User | Role | Group | Policy;
 
-/** Each kind refers only to later ones. */
+/** Each kind refers only to later kinds. */
 export const kinds = ['user', 'role', 'group', 'policy'] as const;
 export type Kind = (typeof kinds)[number];
 
@@ -89,7 +89,7 @@ export function fieldsOf(document: Document, resolve: Resolve): Map<string, unkn
   if ('disabled' in document && document.disabled === true) fields.set('disabled', true);
   for (const key of keysOf(document)) {
     fields.set(`key/${key.id}`, key.createdMs).set(`active/${key.id}`, key.active);
-    // Through JSON, which omits the absent ones.
+    // The terms pass through JSON, which omits absent terms.
     const terms = JSON.stringify(termsOf(key));
     if (terms !== '{}' || key.accessKey !== undefined)
       fields.set(`terms/${key.id}`, JSON.parse(terms));

@@ -153,7 +153,7 @@ export class Entity {
     });
   }
 
-  /** A removal wins over a concurrent addition, unless that only takes rights away. */
+  /** A removal wins over a concurrent addition, unless the addition only takes rights away. */
   private references(prefix: 'attached' | 'group', around: Surroundings): string[] {
     return this.each<true>(prefix).flatMap(([id, values]) => {
       if (!values.includes(true)) return [];
@@ -182,7 +182,7 @@ export class Entity {
     return { number, createdMs: isAgreed ? latestMs : latestMs + 0.5, text };
   }
 
-  /** Two regions may have given out one number. The later version then gets the next. */
+  /** Two regions may have given out one number. The later version then gets the next number. */
   private versions(around: Surroundings): Pick<Policy, 'versions' | 'used' | 'last' | 'updatedMs'> {
     const used = this.defaultVersion();
     const others = this.each<Version>('version')

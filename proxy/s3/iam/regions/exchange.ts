@@ -24,7 +24,7 @@ export interface Batch {
 export interface IamCalls {
   /** Stores the key that signs the caller's sessions. Returns the accounts that use IAM. */
   greet(publicKey: string): Promise<readonly string[]>;
-  /** Returns when the registers are in force. Without any, it only compares. */
+  /** Returns when the registers are in force. Without registers, the call only compares. */
   merge(account: string, root: string, registers: readonly NamedRegister[]): Promise<Answer>;
   fetch(account: string, slots: readonly string[]): Promise<Batch>;
 }
@@ -37,7 +37,7 @@ export interface ExchangeParts {
 
 export interface Exchanged {
   readonly differences: number;
-  /** Everything that this region had at the start is in force in the other. */
+  /** Everything that this region had at the start is in force in the other region. */
   readonly isComplete: boolean;
 }
 

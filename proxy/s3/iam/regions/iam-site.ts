@@ -13,12 +13,12 @@ export interface IamSite extends RegisterStorage {
   readonly secrets: SecretCipher;
   readonly log: Logger;
   regionName(): string;
-  /** Later than every stamp before it. */
+  /** Returns a stamp that is later than every earlier stamp. */
   nextStamp(): Stamp;
   identityHome(): 'here' | 'reachable' | 'unreachable';
   peers(): readonly { readonly id: string; readonly isReachable: boolean }[];
   isKeystoneKeyValid(accessKey: string): Promise<boolean>;
-  /** Makes this region send the account to the others. */
+  /** Makes this region send the account to the other regions. */
   noteChange(account: string): Promise<void>;
   /** Empties the caches of the request path. */
   forget(): void;

@@ -41,7 +41,7 @@ export function originsIn(registers: Iterable<NamedRegister>): KeyOrigin[] {
   return [...registers]
     .filter(([name]) => fieldOf(name) === 'origin')
     .flatMap(([name, register]) =>
-      // A region that was rolled back may have written it again.
+      // A region that was rolled back may have written the register again.
       Object.entries(register)
         .sort(([, a], [, b]) => a.atUs - b.atUs)
         .slice(0, 1)
@@ -69,7 +69,7 @@ export function knownKeys(origins: readonly KeyOrigin[]): (name: string) => Vect
   };
 }
 
-/** The keys to end now. Ending one may end others, which were obtained with it. */
+/** The keys to end now. Ending one key may end other keys, which were obtained with it. */
 export function keysToEnd(registers: Registers): KeyOrigin[] {
   return originsIn(registers).filter(
     (origin) =>
@@ -87,7 +87,7 @@ function isRevoked(origin: KeyOrigin, ground: string, register: Register = {}): 
   });
 }
 
-/** In the order in which to store them. The key's owner can activate it again. */
+/** The writes, in the order in which to store them. The key's owner can activate it again. */
 export function endingWrites(
   { key, user }: Pick<KeyOrigin, 'key' | 'user'>,
   stamp: Stamp,

@@ -2,10 +2,11 @@
  * Ends the IAM keys that a Keystone key created while another region had revoked it.
  *
  * Identity's home judges such a key when it arrives (`reconcile.ts`). That misses a key which never
- * arrives at a home that knows better: one from a forced home, from a home that was rolled back, or
- * from a removed region that joins again. So the region that created it also keeps it under review,
- * until it has heard from all others. If the Keystone key ends just after one of them has returned,
- * that one had revoked it. If it ends at any other time, it was revoked here, after the creation.
+ * arrives at a home that knows better: a key from a forced home, from a home that was rolled back,
+ * or from a removed region that joins again. So the region that created the key also keeps it under
+ * review, until it has heard from all other regions. If the Keystone key ends just after a region
+ * has returned, that region had revoked it. If it ends at any other time, it was revoked here,
+ * after the creation.
  */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -22,7 +23,7 @@ const Review = Type.Object({
   keystoneKey: Type.String(),
   /** The IDs of the regions that have been reachable since the creation. */
   heard: Type.Array(Type.String()),
-  /** When the last of them returned. */
+  /** When the last of those regions returned. */
   returnedUs: Type.Optional(Type.Number()),
 });
 type Review = Static<typeof Review>;

@@ -70,7 +70,7 @@ class Cursor {
   }
 }
 
-/** A comparison of all accounts, and the sending of changes until the next one. */
+/** A comparison of all accounts, and the sending of changes until the next comparison. */
 interface Period {
   readonly sent: Cursor;
   readonly startUs: number;
@@ -110,7 +110,7 @@ export class PeerSender {
         const verifiedAtUs = await this.send(signal);
         this.lag = verifiedAtUs ? { region, syncedUntilUs: startUs, verifiedAtUs } : known;
       } else {
-        // A key must be collected during the cut to be marked as created during it.
+        // A key must be collected during the cut to be marked as created during the cut.
         await this.collected.advance(
           async (account) => !signal.aborted && (await reconcile(account)).isSettled,
         );

@@ -79,7 +79,9 @@ async function receive(
   return count + received;
 }
 
-/** Identity's home judges this when the key first arrives: until then it could not know the key. */
+/**
+ * Identity's home decides this when the key first arrives: until then it could not know the key.
+ */
 async function hasRevokedKeystoneKey(site: IamSite, origin: KeyOrigin): Promise<boolean> {
   if (!origin.wasCutOff || site.identityHome() !== 'here') return false;
   const key = keystoneKeyOf(origin);

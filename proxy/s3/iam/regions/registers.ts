@@ -9,7 +9,7 @@ export interface Write {
   readonly atUs: number;
   /** Up to when the writer knew the access keys that this register had authorized. */
   readonly knew?: Vector;
-  /** Null for a removal. Absent once a later write has replaced it. */
+  /** Null for a removal. Absent once a later write has replaced this write. */
   readonly value?: unknown;
 }
 
@@ -18,7 +18,10 @@ export type Register = Readonly<Record<string, Write>>;
 export type Registers = ReadonlyMap<string, Register>;
 export type NamedRegister = readonly [name: string, register: Register];
 
-/** An actor is `REGION.PROCESS`, so that one that was rolled back never replaces its own writes. */
+/**
+ * An actor is `REGION.PROCESS`, so that a region that was rolled back never replaces its own
+ * writes.
+ */
 export type Stamp = readonly [actor: string, atUs: number];
 
 export const compareText = (a: string, b: string): number => Number(a > b) - Number(a < b);
@@ -45,7 +48,7 @@ export function mergeRegister(own: Register | undefined, other: Register): Regis
   return Object.fromEntries(writes.sort(([a], [b]) => compareText(a, b)));
 }
 
-/** What to merge into `present` for a write that replaces those in `seen`. */
+/** What to merge into `present` for a write that replaces the writes in `seen`. */
 export function writeOver(
   present: Register | undefined,
   [actor, atUs]: Stamp,

@@ -21,7 +21,7 @@ export const allowsNothing = (text: string): boolean => !statementsOf(text).some
 
 /**
  * Keeps every Deny, and each allowed action that all texts allow. Null stands for a deletion, and
- * is the result if one of them is and no Deny is left.
+ * is the result if any text is null and no Deny is left.
  */
 export function stricterPolicy(texts: readonly (string | null)[], isTrust = false): string | null {
   const [first = null] = texts;
@@ -34,7 +34,7 @@ export function stricterPolicy(texts: readonly (string | null)[], isTrust = fals
     .filter(isAllow)
     .flatMap((statement) => commonPart(statement, policies));
   const scope = isTrust ? { Principal: '*' } : { Resource: '*' };
-  // A policy needs a statement, and this one matches no request.
+  // A policy needs a statement, and this statement matches no request.
   const neutral = { Effect: 'Deny', NotAction: '*', ...scope };
   const dialects = new Set(
     texts.flatMap((text) => (text ? isMinioDocument(JSON.parse(text)) : [])),

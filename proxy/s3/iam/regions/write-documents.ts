@@ -1,7 +1,7 @@
 /**
  * Brings an account's documents in line with its registers:
  *
- *  1. Policies, groups, roles and users are written in this order. A renamed one gets a second
+ *  1. Policies, groups, roles and users are written in this order. A renamed entity gets a second
  *     document, and a name that another entity has in this region is never taken from it.
  *  2. Documents that are left over are removed, once nothing refers to them.
  *
@@ -122,13 +122,16 @@ export class DocumentWriter {
     return result;
   }
 
-  /** Precedes the document, so a deleted key stops working even if requests keep changing that. */
+  /**
+   * Runs before the document is written, so a deleted key stops working even if requests keep
+   * changing the document.
+   */
   private async writeKeys({ entity, name, own }: Place): Promise<void> {
     const { store, secrets, log } = this.site;
     const listed = own.flatMap(({ document }) => keysOf(document)).map(({ id }) => id);
     // The key of a busy document may have been deleted here.
     const keys = this.collected.busy.has(entity.id) ? [] : entity.keys();
-    // New keys come first, so that one with a new secret takes the place of its predecessor.
+    // New keys come first, so that a key with a new secret takes the place of its predecessor.
     for (const { id, secret, accessKey } of keys.filter(({ id }) => !listed.includes(id))) {
       const chosen = accessKey === undefined ? {} : { chosen: { accessKey, holder: entity.id } };
       const { account } = this;
@@ -166,7 +169,7 @@ export class DocumentWriter {
   }
 }
 
-/** An entity has its own name if that is free, and otherwise `NAME@REGION` or `NAME@ID`. */
+/** An entity has its own name if the name is free, and otherwise `NAME@REGION` or `NAME@ID`. */
 function planPlaces(entities: Iterable<Entity>, documents: readonly Stored[]): Place[] {
   const byId = Map.groupBy(documents, ({ document }) => document.id);
   const taken = new Set(documents.map(({ kind, row }) => `${kind} ${row.toLowerCase()}`));

@@ -105,7 +105,7 @@ async function ownsMinioBucket({ head, query }: Arrived, { objects, proving }: D
   }
 }
 
-/** It only fails, with an explanation. */
+/** An operation that only fails, with an explanation. */
 interface Unserved {
   readonly name: string;
   readonly changes?: undefined;
@@ -142,7 +142,7 @@ async function run(
   if (caller === undefined || accounts === undefined) throw accessDenied();
   if ('failure' in operation) throw operation.failure;
   const { encrypts, changes, status = 200 } = operation;
-  // It is read first, because the operation may change the caller's own key.
+  // The secret is read first, because the operation may change the caller's own key.
   const { secret } = await findKey(
     caller.accessKey,
     head.headers.get('x-amz-security-token'),

@@ -21,7 +21,7 @@ export interface AdminInput {
   readonly account: string;
   /** Empty if it is absent. The operation must declare it. */
   parameter(name: string): string;
-  /** Of a parameter that may be repeated. */
+  /** The values of a parameter that may be repeated. */
   values(name: string): string[];
   text(): Promise<string>;
   json<Schema extends TSchema>(schema: Schema): Promise<Static<Schema>>;
@@ -45,18 +45,21 @@ export interface AdminChoice {
 export interface AdminOperation {
   readonly name: string;
   readonly action: AdminAction | AdminChoice;
-  /** The action that each needs too, if it is `true`. */
+  /** The action that each parameter also needs, if its value is `true`. */
   readonly parameters: Readonly<Record<string, AdminAction | 'none'>>;
   /** Whether the call is about the caller's own user or keys, for which it needs no Allow. */
   isOwn?(call: AdminInput): boolean | Promise<boolean>;
-  /** It concerns all projects, so the caller must also administer the cloud. */
+  /** The operation concerns all projects, so the caller must also administer the cloud. */
   readonly isOfCloud?: true;
-  /** The type of resource that it changes, and the parameter that names it. Absent for a read. */
+  /**
+   * The type of resource that the operation changes, and the parameter that names the resource.
+   * Absent for a read.
+   */
   readonly changes?: readonly [type: string, parameter?: string];
   readonly encrypts?: 'request' | 'response' | 'both';
-  /** Of a response without a body; 200 by default. */
+  /** The status of a response without a body; 200 by default. */
   readonly status?: number;
-  /** Of a response without a body. */
+  /** The headers of a response without a body. */
   readonly headers?: Readonly<Record<string, string>>;
   /** `run` returns the text of the response. */
   readonly isText?: true;

@@ -34,7 +34,7 @@ async function getPolicy({ accounts, account }: AdminCall, name: string): Promis
   throw new AdminFailure('XMinioAdminNoSuchPolicy', `The canned policy does not exist: ${name}`);
 }
 
-/** For an existing policy it replaces the default version. */
+/** For an existing policy this replaces the default version. */
 async function addPolicy(call: AdminCall): Promise<void> {
   const { accounts, account } = call;
   const { policies } = accounts.store;
@@ -59,7 +59,7 @@ async function addPolicy(call: AdminCall): Promise<void> {
   if (builtInNames.includes(name)) await replaceBuiltIn(call, policy);
 }
 
-/** MinIO lets a built-in policy be overwritten, for those who have it too. */
+/** MinIO lets a built-in policy be overwritten, also for the policy's present holders. */
 async function replaceBuiltIn({ accounts, account }: AdminCall, policy: Policy): Promise<void> {
   const [from, to] = [builtInArn(policy.name), policyArn(account, policy)];
   const replace = <Holder extends Group>(holder: Holder): Holder => {

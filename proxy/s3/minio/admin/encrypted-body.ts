@@ -30,7 +30,7 @@ function mapFragments(
   { key, head, data }: { readonly key: Buffer; readonly head: Buffer; readonly data: Buffer },
   direction: 'seal' | 'open',
 ): Buffer {
-  // Node.js has the same interface for both.
+  // Node.js has the same interface for both ciphers.
   const name = (
     head[saltBytes] === algorithms.argon2ChaCha ? 'chacha20-poly1305' : 'aes-256-gcm'
   ) as crypto.CipherGCMTypes;

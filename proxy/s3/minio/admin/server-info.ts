@@ -20,7 +20,7 @@ async function serverInfo(call: AdminCall) {
   };
 }
 
-/** Each bucket is counted, so a project with more gets only its first ones. */
+/** Each bucket is counted, so a project with more gets only its first buckets. */
 const bucketsMax = 1_000;
 
 async function dataUsage(call: AdminCall) {

@@ -1,6 +1,7 @@
 /**
  * `mc admin accesskey` and `mc admin user svcacct`. A service account is any key of an IAM user but
- * the one that has the user's name. Those of a Keystone user belong to an IAM user of their own.
+ * the key that has the user's name. The service accounts of a Keystone user belong to an IAM user
+ * of their own.
  */
 import { type Static, Type } from 'typebox';
 import { parseIsoTime } from '#common';
@@ -43,7 +44,7 @@ const Creation = Type.Object({
   description: optionalText(1_024),
   expiration: optionalText(64),
   policy: Type.Optional(Type.Unknown()),
-  /** Not MinIO's. A migrated key that was off is never on. */
+  /** MinIO lacks this field. With it, a migrated key that was disabled is never active. */
   status: Type.Optional(Type.Literal('off')),
 });
 
@@ -87,7 +88,7 @@ const serviceAccountsOf = (user: User): Key[] =>
 
 /**
  * As in MinIO, a user manages its own service accounts unless a policy denies that. This takes the
- * user's own key, so that neither a restricted key nor one from IAM's API can obtain more.
+ * user's own key, so that neither a restricted key nor a key from IAM's API can obtain more.
  */
 function isOwner({ caller }: AdminInput, user: User | undefined): boolean {
   const { identity, accessKey, session } = caller;
@@ -205,7 +206,7 @@ const describe = (user: User, key: Key) => ({
   name: key.name,
   description: key.description,
   expiration: timeOf(key.expiresMs ?? 0),
-  /** This and `lastUsedAt` are not MinIO's. */
+  /** MinIO has neither this field nor `lastUsedAt`. */
   createdAt: timeOf(key.createdMs),
 });
 
@@ -228,7 +229,7 @@ async function describeFully(call: AdminCall) {
   };
 }
 
-/** By owner. Without names, the caller's own. */
+/** Lists keys by owner. Without names, lists the caller's own keys. */
 async function listByOwner(call: AdminCall, names: readonly string[] | 'all') {
   const { accounts, account, caller } = call;
   const own = await findCallingUser(call);

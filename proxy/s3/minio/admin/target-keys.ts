@@ -12,7 +12,7 @@ export type Route = Pick<TargetChange, 'password' | 'token' | 'timeoutMs'> & {
 };
 
 export interface KeyMapping {
-  /** With a description for `mc`'s help. The first is required. */
+  /** The keys, each with a description for `mc`'s help. The first is required. */
   readonly keys: Readonly<Record<string, string>>;
   /** MinIO's keys for what Pileus always does, or does in its own way. */
   readonly superseded: readonly string[];
@@ -146,7 +146,7 @@ const mqtt: KeyMapping = {
   keysOf: ({ url, password }) => {
     const { servers, path: topic, isSecure, user: username, options } = addressOf(url);
     const broker = `${isSecure ? 'ssl' : 'tcp'}://${formatServer(servers[0])}`;
-    // `version` is no key of MinIO's, and only outlasts a change of the others.
+    // `version` is not a key of MinIO's. It is listed only so that a change of other keys keeps it.
     return { broker, topic, username, password, version: options.get('version') ?? '' };
   },
   routeOf: ({ broker = '', topic: path = '', username: user, password = '', version }) => {

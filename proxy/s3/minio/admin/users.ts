@@ -33,7 +33,7 @@ const NewUser = Type.Object({
   policy: Type.Optional(Type.String()),
 });
 
-/** For an existing user it sets the secret, so a set-up script can run again. */
+/** For an existing user this sets the secret, so a set-up script can run again. */
 async function addUser(call: AdminCall): Promise<void> {
   const { accounts, account, grounds } = call;
   const { users } = accounts.store;

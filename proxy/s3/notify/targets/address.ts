@@ -14,7 +14,7 @@ export interface TargetAddress {
   readonly kind: TargetKind;
   readonly isSecure: boolean;
   readonly user: string;
-  /** The URL's own, and those of the option `server`. */
+  /** The URL's own server, and the servers of the option `server`. */
   readonly servers: readonly [Server, ...Server[]];
   /** Decoded, and without its first slash: a topic, a subject, a stream or a virtual host. */
   readonly path: string;
@@ -22,10 +22,10 @@ export interface TargetAddress {
 }
 
 interface Kind {
-  /** With an `s` after it, it means TLS. */
+  /** An `s` at the end of the scheme means TLS. */
   readonly scheme: string;
   readonly ports: readonly [plain: number, secure: number];
-  /** Without it, the query belongs to the receiver. */
+  /** If absent, the query belongs to the receiver. */
   readonly options?: Readonly<Record<string, RegExp>>;
   readonly path?: readonly [pattern: RegExp, expected: string];
 }
@@ -76,7 +76,7 @@ export const kindOf = (url: string): TargetKind =>
     .filter(isKind)
     .find((kind) => url.startsWith(kinds[kind].scheme)) ?? 'webhook';
 
-/** Throws unless the URL has all that its kind needs. A refusal quotes nothing of it. */
+/** Throws unless the URL has all that its kind needs. A refusal quotes nothing of the URL. */
 export function addressOf(text: string): TargetAddress {
   const url = new URL(text);
   const kind = kindOf(text);

@@ -24,16 +24,19 @@ export interface TargetDefinition extends Secrets {
   /** Without a password and a fragment. */
   readonly url: string;
   readonly format: EventFormat;
-  /** Those whose buckets may use it: IDs, names in the default domain, or `*` for all. */
+  /**
+   * The projects whose buckets may use the target: IDs, names in the default domain, or `*` for
+   * all.
+   */
   readonly projects: readonly string[];
   readonly timeoutMs: number;
-  /** Present if it gets the audit log, from this time on. */
+  /** Present if the target gets the audit log, from this time on. */
   readonly auditSinceUs?: number | undefined;
 }
 
-/** What is absent stays, and an empty secret is removed. */
+/** An absent field is left unchanged, and an empty secret is removed. */
 export interface TargetChange extends Secrets {
-  /** It may have a password, and options after `#`. */
+  /** The URL may have a password, and options after `#`. */
   readonly url?: string | undefined;
   readonly format?: EventFormat | undefined;
   readonly projects?: readonly string[] | undefined;

@@ -1,6 +1,6 @@
 /**
- * The targets as one worker knows them. It reads them when it first needs them, when a change is
- * announced, and again when its copy is old, in case it has missed an announcement.
+ * The targets as one worker knows them. The worker reads them when it first needs them, when a
+ * change is announced, and again when its copy is old, in case it has missed an announcement.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -75,7 +75,7 @@ export class LiveTargets implements TargetDirectory {
       return this.read();
     });
     this.nextRead = next;
-    // Its callers get the failure.
+    // The callers of this read get the failure.
     this.lastRead = next.catch(() => undefined);
     return next;
   }
@@ -108,7 +108,7 @@ export class LiveTargets implements TargetDirectory {
       }
     }
     [this.targets, this.known, this.readMs] = [targets, announced, startedMs];
-    // Their deliveries in progress fail, and are retried with the new definition.
+    // The former targets' deliveries in progress fail, and are retried with the new definition.
     for (const [name, open] of former) if (targets.get(name) !== open) void open.close();
     return targets;
   }

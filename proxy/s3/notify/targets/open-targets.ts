@@ -10,7 +10,7 @@ export interface TargetParts
   extends Pick<StoreParts, 'objects' | 'random'>,
     Omit<TargetAdminParts, 'store'>,
     Pick<LiveParts, 'log' | 'refreshMs'> {
-  /** The cluster secret. Without it, only the setting has targets. */
+  /** The cluster secret. If absent, only the setting has targets. */
   readonly secret?: MasterSecret | undefined;
   readonly settings: Pick<S3Settings, 'notificationTargets'>;
 }

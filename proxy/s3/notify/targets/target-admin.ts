@@ -20,7 +20,7 @@ import {
 import { unknownTarget } from './target.ts';
 import type { KnownTarget, TargetStore } from './target-store.ts';
 
-/** It has no secret. */
+/** A target as it is shown, without its secrets. */
 export interface TargetView {
   readonly name: string;
   readonly kind: TargetKind;
@@ -30,9 +30,9 @@ export interface TargetView {
   readonly projects: readonly string[];
   readonly timeout_ms: number;
   readonly audit: boolean;
-  /** The names of those that it has. */
+  /** The names of the secrets that the target has. */
   readonly secrets: readonly string[];
-  /** It ends when `s3.notificationTargets` no longer has it. */
+  /** The target is removed when `s3.notificationTargets` no longer has it. */
   readonly follows_setting: boolean;
 }
 
@@ -67,7 +67,7 @@ export class TargetAdmin {
     this.parts = parts;
   }
 
-  /** With their secrets. */
+  /** The definitions, with their secrets. */
   definitions(): Promise<ReadonlyMap<string, KnownTarget>> {
     return this.parts.store.list();
   }

@@ -16,7 +16,7 @@ export interface StoredTarget {
   readonly definition?: TargetDefinition | undefined;
   /** The digest of the entry of `s3.notificationTargets` that was last copied here. */
   readonly setting?: string | undefined;
-  /** Nothing else has changed it since, so it ends with that entry. */
+  /** Nothing else has changed the target since, so the target ends with that entry. */
   readonly followsSetting?: boolean | undefined;
 }
 
@@ -99,14 +99,17 @@ export class TargetStore {
       const next = (row: StoredTarget | undefined): StoredTarget | undefined => {
         if (row?.setting === entry?.setting) return row;
         if (entry !== undefined) return entry;
-        // The digest stays, or a member that still has the entry would take it for a new one.
+        // The digest stays, or a member that still has the entry would treat the entry as new.
         return row?.definition && !row.followsSetting ? row : undefined;
       };
       if (!isDeepStrictEqual(next(rows.get(name)), rows.get(name))) await this.write(name, next);
     }
   }
 
-  /** Where members' settings differ, each uses its own, whatever another's start has stored. */
+  /**
+   * Where members' settings differ, each member uses its own, whatever another member's start has
+   * stored.
+   */
   private inForce(name: string, row: StoredTarget | undefined): StoredTarget | undefined {
     return row === undefined || row.followsSetting ? (this.ofSetting.get(name) ?? row) : row;
   }
@@ -125,7 +128,7 @@ export class TargetStore {
       const next = change(sealed === undefined ? undefined : this.open(name, sealed));
       return next && this.cipher.encrypt(JSON.stringify({ version: 1, name, ...next }));
     };
-    // The correction of a target lets its backlog drain, so full disks must take it.
+    // The correction of a target lets its backlog drain, so full disks must accept the correction.
     await records.update({ ...partition, name }, replace, { frees: true });
     const news = { account: '', isTargets: true } as const;
     // With a single worker, `announce` reaches only the other nodes.

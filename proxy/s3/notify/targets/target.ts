@@ -15,9 +15,9 @@ export interface Target
 export type Targets = ReadonlyMap<string, Target>;
 
 export interface TargetDirectory {
-  /** With every change that was announced. Others show within seconds. */
+  /** Includes every change that was announced. Other changes show within seconds. */
   recent(): Promise<Targets>;
-  /** From a read that began after the call. */
+  /** The targets from a read that began after the call. */
   fresh(): Promise<Targets>;
   /** The main thread's share of the work. */
   maintain(): Promise<void>;

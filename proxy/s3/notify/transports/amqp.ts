@@ -22,7 +22,8 @@ export const connect: Connect = async (endpoint) => {
   );
   client.on('error', lost).on('close', lost);
   const [queue, exchange] = [options.get('queue'), options.get('exchange') ?? ''];
-  // What exists keeps its own type and arguments, which a declaration would have to repeat.
+  // A queue or an exchange that exists keeps its own type and arguments, which a declaration would
+  // have to repeat.
   const isMissing = !(await exists(client, (channel) =>
     queue === null ? channel.checkExchange(exchange) : channel.checkQueue(queue),
   ));
@@ -47,7 +48,7 @@ export const connect: Connect = async (endpoint) => {
   };
 };
 
-/** A failed check closes its channel, so it gets its own. */
+/** A failed check closes its channel, so each check gets its own channel. */
 async function exists(client: ChannelModel, check: (channel: Channel) => Promise<unknown>) {
   const channel = await client.createChannel();
   // The check rejects with the same error.

@@ -12,7 +12,7 @@ export const connect: Connect = async (endpoint) => {
     clientId: 'pileus',
     bootstrapBrokers: [...servers],
     acks: ProduceAcks.ALL,
-    // The broker's own setting decides whether it does.
+    // The broker's own setting decides whether it creates a missing topic.
     autocreateTopics: true,
     // A key goes to the partition that Java's client would choose.
     partitioner: compatibilityPartitioner,
@@ -26,7 +26,8 @@ export const connect: Connect = async (endpoint) => {
     ...(tls && { tls }),
     ...(user !== '' && { sasl: { mechanism, username: user, password } }),
   });
-  // For a topic without partitions, such as an internal one, `send` would throw out of a callback.
+  // For a topic without partitions, such as an internal topic, `send` would throw out of a
+  // callback.
   const probe = async () => {
     const { topics } = await producer.metadata({ topics: [topic] });
     if (!topics.get(topic)?.partitionsCount)

@@ -1,7 +1,8 @@
 /**
  * Gives every kind of target the same deadline and the same recovery. The library is loaded, and
  * the connection opened, on first use. After any failure the next message gets a new connection,
- * since the old one may be silent or lead to a former leader. Messages in progress keep theirs.
+ * since the old connection may be silent or lead to a former leader. Messages in progress keep
+ * their connection.
  */
 
 import { type Clock, Failure, isFailure, unlessLate } from '#common';

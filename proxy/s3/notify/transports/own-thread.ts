@@ -1,7 +1,8 @@
 /**
  * Runs a target's library in a thread of its own. Kafka's library throws out of its sockets'
  * callbacks, as when a topic returns with fewer partitions, and that ends the thread it runs in.
- * Here it fails only the target's deliveries in progress, and the next one starts a new thread.
+ * Here such an error fails only the target's deliveries in progress, and the next delivery starts a
+ * new thread.
  */
 
 import { fileURLToPath } from 'node:url';

@@ -4,9 +4,12 @@ import type { SecureContext } from 'node:tls';
 import type { TargetAddress } from '../targets/address.ts';
 import type { TargetDefinition } from '../targets/definition.ts';
 
-/** Its errors contain no credentials. */
+/** A transport's errors contain no credentials. */
 export interface Transport {
-  /** Rejects unless the receiver has confirmed it. Kafka keeps messages of one `key` in order. */
+  /**
+   * Rejects unless the receiver has confirmed the message. Kafka keeps messages of one `key` in
+   * order.
+   */
   send(document: string, key?: string): Promise<void>;
   /** Connects and logs in, and sends no message. */
   check(): Promise<void>;
@@ -23,7 +26,10 @@ export interface Endpoint extends TargetAddress, TargetDefinition {
   lost(error: unknown): void;
 }
 
-/** It never retries or reconnects: the queue does, and a second retry would add duplicates. */
+/**
+ * A connection never retries or reconnects: the queue does, and a second retry would add
+ * duplicates.
+ */
 export interface Connection {
   publish(document: string, key: string | undefined): Promise<void>;
   /** For a client that connects only when it is used. */

@@ -37,7 +37,7 @@ interface Bulk {
 }
 
 interface Failed {
-  /** Rendered, because an exception holds its stack. */
+  /** The error is kept in rendered form, because an exception holds its stack. */
   readonly error: { readonly code: string; readonly message: string };
 }
 

@@ -37,7 +37,7 @@ export const putObject: Operation = async (request, services, container) => {
   const opened = await openBody(request, fallback);
   const conditions = writeConditions(head);
   const put: PutObject = {
-    // V8 copies a leading spread several times faster than a later one.
+    // V8 copies a leading spread several times faster than a later spread.
     ...fields,
     container,
     name: key,

@@ -22,7 +22,7 @@ export function isHealthProbe(head: RequestHead, { bucket }: S3Address, query: Q
   );
 }
 
-/** It may also be that of an object in a bucket named `minio`. */
+/** Such a path may also name an object in a bucket named `minio`. */
 export function isAdminPath({ path }: RequestHead, { bucket, key }: S3Address): boolean {
   return bucket === 'minio' && path.startsWith('/minio/') && /^admin\/v\d+\//.test(key);
 }
@@ -34,8 +34,8 @@ const sampleLifetimeMs = 1_000;
 
 /**
  * `live` and `ready` succeed while the listener answers. `cluster` reads from a sample of
- * partitions, and gets the usual 503 if one has no quorum. Probes share the latest sample, so
- * anonymous callers cannot multiply the load on the devices.
+ * partitions, and gets the usual 503 if any of them has no quorum. Probes share the latest sample,
+ * so anonymous callers cannot multiply the load on the devices.
  */
 export function createHealthProbe({ records }: ObjectService, clock: Clock): HealthProbe {
   let sample: Promise<unknown> | undefined;

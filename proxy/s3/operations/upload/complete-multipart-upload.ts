@@ -3,7 +3,8 @@
  *
  * 1. Parse the list of part numbers, ETags and optional checksums.
  * 2. The object service matches it against the uploaded parts.
- * 3. Before the object is visible, verify the part checksums, then compute and verify its own.
+ * 3. Before the object is visible, verify the part checksums, then compute and verify the object's
+ *    checksum.
  */
 
 import { isFailure } from '#common';

@@ -95,7 +95,7 @@ export function checkSize(head: RequestHead, size: number): void {
     );
 }
 
-/** An upload begun without a checksum has none to compare with. */
+/** An upload begun without a checksum has no value to compare with. */
 export function checkObjectChecksum(
   head: RequestHead,
   plan: ChecksumPlan | undefined,
