@@ -10,7 +10,8 @@ import { listTestFiles } from '../runner/test-files.ts';
 import { fileOf, importsOf, root, sources, trackedFiles } from './sources.ts';
 
 const read = (path: string) => fs.readFileSync(join(root, path), 'utf8');
-const commandsIn = (text: string): string[] => text.match(/(?<=(?:^|run: )\.\/pileus test ).*/gm) ?? [];
+const commandsIn = (text: string): string[] =>
+  text.match(/(?<=(?:^|run: )\.\/pileus test ).*/gm) ?? [];
 
 test('each test file runs once, for a pull request or in a nightly shard', () => {
   const [tests, nightly] = ['tests', 'nightly'].map((name) =>
