@@ -7,7 +7,7 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { promisify } from 'node:util';
-import { giveBack, shareLoan } from '../lent-buffers.ts';
+import { giveBack, isLent, shareLoan } from '../lent-buffers.ts';
 import { findKoffi } from '../system/koffi.ts';
 
 export interface RunningMd5 {
@@ -32,7 +32,10 @@ let openssl: ReturnType<typeof findOpenssl>;
 /** A thread receives bodies no faster than two other threads hash them. */
 let spareThreads = Math.min(2, availableParallelism() - 1);
 
-/** Hashes each long chunk in another thread, while the caller receives the next chunk. */
+/**
+ * Hashes each long chunk in another thread, while the caller receives the next chunk. That needs a
+ * lent chunk, because only a loan keeps the memory from being freed meanwhile.
+ */
 export function startOffloadedMd5(): RunningMd5 {
   openssl ??= findOpenssl();
   if (openssl === undefined) return startMd5();
@@ -44,6 +47,9 @@ export function startOffloadedMd5(): RunningMd5 {
     spareThreads -= 1;
     try {
       await updateInPool(context, loan, loan.length);
+    } catch {
+      // koffi has refused the call, because its queue, which calls to the disks share, is full.
+      update(context, loan, loan.length);
     } finally {
       spareThreads += 1;
       giveBack(loan);
@@ -52,7 +58,7 @@ export function startOffloadedMd5(): RunningMd5 {
   return {
     async update(chunk) {
       await hashing;
-      if (chunk.length >= offloadedBytesMin && spareThreads > 0)
+      if (chunk.length >= offloadedBytesMin && spareThreads > 0 && isLent(chunk))
         hashing = offload(shareLoan(chunk));
       else update(context, chunk, chunk.length);
     },
