@@ -57,6 +57,8 @@ export interface ObjectListenerOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly memoryBudget: MemoryBudget;
+  /** How long this thread's event loop has been busy. Without it, the thread is never idle. */
+  readonly busyMs?: () => number;
   readonly requests?: RequestRecorder | undefined;
   readonly metrics: Metrics;
   readonly settings: ProxySettings;

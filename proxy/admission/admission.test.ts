@@ -21,7 +21,8 @@ import { runningMax } from './tenant-queues.ts';
 
 const mib = 1024 * 1024;
 
-async function createWorld() {
+/** `busyShare` is the share of the time in which the thread works. */
+async function createWorld(busyShare = 1) {
   const clock = new VirtualClock();
   const shared = {
     clock,
@@ -32,7 +33,11 @@ async function createWorld() {
   const { tables, blobs } = createMemoryCluster(seededRandom(2), clock);
   const settings = defaultsOf(proxySettings);
   const objects = createObjectService({ tables, blobs, settings, ...shared });
-  const admission = createAdmission(objects, { ...shared, metrics: createMetrics() });
+  const admission = createAdmission(objects, {
+    ...shared,
+    metrics: createMetrics(),
+    busyMs: () => busyShare * clock.monotonicMs(),
+  });
   for (const name of ['site', 'other'])
     await objects.containers.create({ account: 'busy', name, globalName: true });
   const payerOf = async (caller: string | undefined, bucket = '') =>
@@ -111,6 +116,18 @@ test.each([
   for (const ticket of started) ticket.pause();
   await rounds(2);
   expect(started.length).toBe(2 * running);
+});
+
+test.each([
+  ['more small steps start in an idle thread', 0.1, 4096, 4 * runningMax],
+  ['no more start in a busy thread', 0.9, 4096, runningMax],
+  ['no more large chunks start', 0.1, mib, 4],
+])('while steps wait for a slow disk, %s', async (_, busyShare, bytes, running) => {
+  const { flood, pass, visit } = await createWorld(busyShare);
+  await visit('quiet');
+  const started = await flood('busy', 1000, bytes);
+  for (const _ of [1, 2, 3]) await pass(10);
+  expect(started.length).toBe(running);
 });
 
 test('busy tenants get equal shares, whatever their connections', async () => {

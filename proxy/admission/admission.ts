@@ -18,19 +18,24 @@ export interface Admission {
   readonly meters: AdmissionMeters;
 }
 
+interface AdmissionParts extends ContentionParts {
+  readonly metrics: Metrics;
+  readonly busyMs?: (() => number) | undefined;
+}
+
 /** Well below the calls that a device accepts from one worker. */
 const partsInFlightMax = 384;
 
 export function createAdmission(
   objects: Pick<ObjectService, 'accounts' | 'containers' | 'quotas'>,
-  parts: ContentionParts & { readonly metrics: Metrics },
+  parts: AdmissionParts,
 ): Admission {
-  const { clock, log } = parts;
+  const { clock, log, busyMs = () => clock.monotonicMs() } = parts;
   return {
     clock,
     payers: new Payers(objects, log),
     contention: new Contention(parts),
-    queues: new TenantQueues(clock),
+    queues: new TenantQueues(clock, busyMs),
     // The requests in flight bound the waiting parts.
     parts: new FairGate({
       name: 'parts of requests',

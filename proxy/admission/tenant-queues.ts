@@ -9,6 +9,9 @@ export const runningMax = 40;
 export const runningBytesMax = 1024 * 1024;
 /** An older step no longer counts: it is waiting for a lock, a slow disk or another region. */
 const countedMsMax = 100;
+/** The same for a small step while the thread is mostly idle. Small writes share a slow sync. */
+const idleCountedMsMax = 10;
+const smallBytesMax = runningBytesMax / runningMax;
 
 /** A running step. */
 export interface Slot {
@@ -27,6 +30,7 @@ interface TenantQueue {
 
 export class TenantQueues {
   private readonly clock: Clock;
+  private readonly busyMs: () => number;
   /** Only those with running or waiting steps. */
   private readonly queues = new Map<string, TenantQueue>();
   /** The tenants with waiting steps divide the bounds, so many busy tenants act like one. */
@@ -34,8 +38,9 @@ export class TenantQueues {
   private isStartDue = false;
   private timer: Timer | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, busyMs: () => number) {
     this.clock = clock;
+    this.busyMs = busyMs;
   }
 
   /** A tenant's steps start in order. Each slot needs a `release`. */
@@ -90,11 +95,17 @@ export class TenantQueues {
   }
 
   private watch(): void {
-    this.timer ??= this.clock.after(countedMsMax / 2, () => {
+    if (this.timer !== undefined) return;
+    const [sinceMs, wasBusyMs] = [this.clock.monotonicMs(), this.busyMs()];
+    this.timer = this.clock.after(idleCountedMsMax / 2, () => {
       this.timer = undefined;
-      const oldMs = this.clock.monotonicMs() - countedMsMax;
+      const nowMs = this.clock.monotonicMs();
+      const isIdle = this.busyMs() - wasBusyMs < (nowMs - sinceMs) / 2;
       for (const { running } of this.queues.values())
-        for (const slot of running) if (slot.startedMs <= oldMs) this.release(slot);
+        for (const slot of running) {
+          const msMax = isIdle && slot.bytes <= smallBytesMax ? idleCountedMsMax : countedMsMax;
+          if (nowMs - slot.startedMs >= msMax) this.release(slot);
+        }
       if (this.busy.size === 0) return;
       this.startSoon();
       this.watch();

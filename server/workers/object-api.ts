@@ -153,7 +153,7 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'salt'> {
 
 export async function listenForObjects(
   { folder, membership, baseAddress, masterKeys, tls, served, workers }: ObjectListenerParts,
-  { clock, settings, random, log, memoryBudget, metrics, net }: ServerContext,
+  { clock, settings, random, log, memoryBudget, metrics, net, machine }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<ObjectApi> {
   const audit = openAuditOutbox(served.objects.records, { clock, random, log }, opened);
@@ -173,6 +173,7 @@ export async function listenForObjects(
     random,
     log,
     memoryBudget,
+    busyMs: () => machine.busyMs(),
     metrics,
   });
   const s3 = await createS3Server({
