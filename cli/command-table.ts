@@ -1,8 +1,11 @@
-/** Where each command is declared, so that an invocation loads only the one that it runs. */
+/** Where each command is declared, so that an invocation loads only the command that it runs. */
 import type { Command } from 'commander';
 import { loadFile } from './load-file.ts';
 
-/** In the groups and the order of the help. `master-key` is its file's `masterKeyCommand`. */
+/**
+ * The commands, in the groups and the order of the help. `master-key` is its file's
+ * `masterKeyCommand`.
+ */
 export const commandGroups: Readonly<Record<string, Readonly<Record<string, URL>>>> = {
   Storage: {
     bucket: new URL('./commands/buckets/bucket.ts', import.meta.url),

@@ -1,4 +1,4 @@
-/** Starts a process that outlives this one. */
+/** Starts a process that outlives this process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 
 /** Output goes to the open file. This process can exit without waiting for the child. */

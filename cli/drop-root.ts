@@ -1,7 +1,7 @@
 /**
  * Gives up root in a container. Engines create a mounted folder for root, so an image that starts
  * as another user could not write to it. `PILEUS_USER` names the user ID for a new data folder, and
- * an existing one is served as its owner.
+ * an existing folder is served as its owner.
  */
 
 import * as fs from 'node:fs';
@@ -61,7 +61,7 @@ export async function filesOfSettings(folder: DataFolder): Promise<string[]> {
     .flatMap(([name, value]) =>
       /(File|configFolder)$/.test(name) && value !== '' ? String(value) : [],
     )
-    // Some are relative to the data folder, and others to the working directory.
+    // Some paths are relative to the data folder, and others to the working directory.
     .flatMap((path) => [resolve(path), resolve(folder.root, path)]);
   return [...new Set([...documents, ...named])].filter((path) => fs.existsSync(path));
 }

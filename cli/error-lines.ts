@@ -13,7 +13,9 @@ export class LaidOutFailure extends Failure {
   }
 }
 
-/** These arrive from another process as plain messages, and quote no tenant's text as it is. */
+/**
+ * These errors arrive from another process as plain messages, and quote no tenant's text as it is.
+ */
 const laidOutCodes = ['bad-settings', 'settings-undone', 'start-failed'];
 
 export function linesOf(error: unknown): readonly string[] {

@@ -10,7 +10,10 @@ const firstBase = 10_000;
 const bases = 499;
 const portsPerCloud = 20;
 
-/** A folder keeps its ports while they are free. A member always does, since others know them. */
+/**
+ * A folder keeps its ports while they are free. A member always keeps its ports, since the other
+ * members know them.
+ */
 export async function freePortBaseOf(folder: DataFolder, host?: string): Promise<number> {
   await waitForKilledPlanes(folder);
   const { findCluster } = await import('#membership/folder/cluster-file');

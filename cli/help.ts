@@ -17,7 +17,7 @@ export function helpCommand(programFor: (name?: string) => Command): Command {
     });
 }
 
-/** Follows `words` down the tree of commands. `rest` has those that name no command. */
+/** Follows `words` down the tree of commands. `rest` has the words that name no command. */
 function findCommand(
   command: Command,
   words: readonly string[],

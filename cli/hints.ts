@@ -17,7 +17,7 @@ export interface Invocation {
 
 export interface MentionedCommand {
   readonly command: Command;
-  /** The flags that follow it, whether it has them or not. */
+  /** The flags that follow the command, whether the command declares them or not. */
   readonly flags: readonly string[];
   /** The first word that should have named one of its subcommands, and does not. */
   readonly unknown?: string | undefined;

@@ -1,4 +1,7 @@
-/** Reads passwords and passphrases from terminals, pipes and files. Others can see arguments. */
+/**
+ * Reads passwords and passphrases from terminals, pipes and files. Other users can see a command's
+ * arguments.
+ */
 
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
@@ -32,7 +35,7 @@ export const readPassword = async (
 export const readNewPassphrase = async (input: Input, questions: Questions): Promise<string> =>
   newPassphrase(await readNew(input, questions, { what: 'passphrase', twice: true }));
 
-/** An existing one, from a terminal. */
+/** Asks for an existing password on a terminal. */
 export const askPassword = async (
   input: Input,
   questions: Questions,
@@ -41,8 +44,9 @@ export const askPassword = async (
   unlessEmpty(await prompt(input, questions, { label, twice: false }), label.toLowerCase());
 
 /**
- * `open` gets the readings of an existing passphrase: today's, and those of earlier releases. They
- * accepted one that is not UTF-8, so that becomes a refusal only if it opens nothing.
+ * `open` gets the readings of an existing passphrase: today's, and those of earlier releases. Those
+ * releases accepted a passphrase that is not UTF-8, so such a passphrase is refused only if it
+ * opens nothing.
  */
 export async function withPassphrases<T>(
   open: (readings: string[]) => Promise<T>,

@@ -9,7 +9,7 @@ import { noteInvocation } from './hints.ts';
 /** With all commands, for the completion and the manual. */
 export const program = (): Command => programOf([...commandFiles.keys()].map(loadCommand));
 
-/** The other commands have only their names, from which a mistyped one gets its suggestion. */
+/** The other commands have only their names, from which a mistyped command gets its suggestion. */
 export function programWith(command: Command | undefined): Command {
   return programOf(
     [...commandFiles.keys()].map((name) =>

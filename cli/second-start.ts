@@ -51,7 +51,9 @@ export function refuseOtherServices(
   throw new Failure('conflict', 'other-services', `The cloud runs with --only ${only}: ${remedy}`);
 }
 
-/** The control socket is as old as the start. Members rewrite the file when they share it. */
+/**
+ * The control socket is as old as the start. Members rewrite the file when they share the settings.
+ */
 export function changedSettings(folder: DataFolder): string[] {
   const timeOf = (...path: string[]) =>
     fs.statSync(folder.path(...path), { throwIfNoEntry: false })?.mtimeMs;

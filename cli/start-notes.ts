@@ -13,7 +13,7 @@ export interface FirstStartOptions extends FirstStartConfig {
   readonly replicas: number | undefined;
 }
 
-/** A line for each option that was ignored, because this was not its first start. */
+/** A line for each option that was ignored, because this was not the cloud's first start. */
 export async function ignoredOptions(
   folder: DataFolder,
   { admin: chosen, buckets, isEveryStart, replicas }: FirstStartOptions,
@@ -43,7 +43,7 @@ export async function ignoredOptions(
   return lines;
 }
 
-/** A line for each variable that will not do what its author means. It quotes no value. */
+/** A line for each variable that will not do what its author means. No line quotes a value. */
 export function environmentWarnings(env: NodeJS.ProcessEnv): string[] {
   const isQuoted = (name: string) => /^(["']).*\1$/s.test(env[name] ?? '');
   const quoted = Object.keys(env).filter((name) => name.startsWith('PILEUS_') && isQuoted(name));

@@ -1,4 +1,6 @@
-/** Tells a slow start from one that is stuck. On a busy machine, a single step can take minutes. */
+/**
+ * Tells a slow start from a start that is stuck. On a busy machine, a single step can take minutes.
+ */
 
 export interface StartProgress {
   readonly step: string;
@@ -6,7 +8,7 @@ export interface StartProgress {
 }
 
 export const startRoundMs = 120_000;
-/** More than a cloud uses in a round while it only waits, as for other members. */
+/** More processor time than a cloud uses in a round while it only waits, as for other members. */
 const workMsMin = 3_000;
 /** An endless loop uses the processor too. */
 const roundsMax = 30;

@@ -7,7 +7,7 @@ import type { BackupRecord, LastBackup } from './backup/last-backup.ts';
 import { renderSpan } from './commands/disks/job-text.ts';
 import { printableLine } from './commands/printable.ts';
 
-/** A majority of fewer replicas does not outlast the loss of one. */
+/** A majority of fewer replicas does not outlast the loss of one replica. */
 const redundantReplicasMin = 3;
 const addDisk = advice('add-disk', { there: '' });
 
@@ -17,7 +17,7 @@ export function capacityText({ capacity, replicas }: CloudStatus): string {
   return `${renderBytes(usedBytes)} used, ${renderBytes(freeBytes)} free of ${renderBytes(usedBytes + freeBytes)} (${raw})`;
 }
 
-/** A line for each class, if there are disks of both. */
+/** A line for each class, if there are disks of both classes. */
 export function classLines({ capacity }: CloudStatus): string[] {
   return (capacity.classes ?? []).map(({ name, devices, isUsed, rawUsedBytes, rawFreeBytes }) => {
     const fullAt = capacity.fill?.classes?.find((one) => one.name === name)?.fullAt;

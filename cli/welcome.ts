@@ -100,7 +100,7 @@ function renderLogin(info: CloudInfo, secrets: boolean): string[] {
   ];
 }
 
-/** The names differ from those of the guides, whose commands may follow. */
+/** The names differ from the names in the guides, whose commands may follow. */
 const renderFirstSteps = (
   { data, only }: CloudInfo,
   missing: readonly MissingRequirement[],
@@ -124,7 +124,10 @@ const renderClosing = ({ data, only }: CloudInfo): string[] => [
   `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${commandName} down --data ${shellWord(data)}`,
 ];
 
-/** Its own addresses mean nothing outside, so it names ports unless a public address is set. */
+/**
+ * A container's own addresses mean nothing outside, so the text names ports unless a public address
+ * is set.
+ */
 function renderInContainer(info: CloudInfo): string[] {
   const { endpoints, admin, data } = info;
   const place = (text: string | undefined) => {

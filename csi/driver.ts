@@ -14,8 +14,8 @@ export interface DriverOptions {
   readonly socket: string;
   readonly version: string;
   /**
-   * The project's login, which adds the Controller service. It is called at the first request that
-   * needs it, so the driver starts while the cloud is down.
+   * The project's login, which adds the Controller service. The function is called at the first
+   * request that needs it, so the driver starts while the cloud is down.
    */
   readonly logIn: (() => Promise<ApiSession>) | undefined;
   /** Opens a session with the credential that the controller made for a publication. */
@@ -26,7 +26,7 @@ export interface DriverOptions {
   }) => Promise<ApiSession>;
   /** Adds the Node service. */
   readonly node?: { readonly name: string; readonly fileSystem: FileSystemType } | undefined;
-  /** A socket in the kubelet's `plugins_registry`, by which it finds `socket`. */
+  /** A socket in the kubelet's `plugins_registry`, by which the kubelet finds `socket`. */
   readonly registration?: string | undefined;
   readonly clock: Clock;
   readonly log: Logger;

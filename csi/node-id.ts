@@ -1,4 +1,6 @@
-/** A node's ID is also the name of its exports. Kubernetes has stored it, so its form is fixed. */
+/**
+ * A node's ID is also the name of its exports. Kubernetes has stored the ID, so its form is fixed.
+ */
 import { hash } from 'node:crypto';
 
 export function nodeIdOf(nodeName: string): string {

@@ -1,4 +1,6 @@
-/** Keeps two calls from changing one volume or snapshot at once. The caller repeats the second. */
+/**
+ * Keeps two calls from changing one volume or snapshot at once. The caller repeats the second call.
+ */
 import { Failure } from '#common/failure';
 
 export type OneAtATime = <T>(name: string, work: () => Promise<T>) => Promise<T>;

@@ -1,6 +1,6 @@
 /** Builds command arguments so that a user-chosen name with a leading dash is not an option. */
 
-/** They must be the command's last arguments. */
+/** The operands must be the command's last arguments. */
 export const operands = (...names: readonly string[]): readonly string[] =>
   names.some((name) => name.startsWith('-')) ? ['--', ...names] : names;
 

@@ -1,4 +1,4 @@
-/** Types for the parts of noVNC that the dashboard uses. The package has none. */
+/** Types for the parts of noVNC that the dashboard uses. The package has no types. */
 declare module '@novnc/novnc' {
   class RFB extends EventTarget {
     constructor(place: HTMLElement, address: string);

@@ -44,7 +44,7 @@ export function followLinks(): void {
   });
 }
 
-/** The current address with some query parameters changed; `undefined` removes one. */
+/** The current address with some query parameters changed; `undefined` removes a parameter. */
 export function withQuery(changes: Readonly<Record<string, string | undefined>>): string {
   const query = new URLSearchParams(currentLocation.value.query);
   for (const [name, value] of Object.entries(changes))

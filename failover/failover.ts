@@ -258,7 +258,7 @@ export class Failover {
     return peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
   }
 
-  /** Members that run, but whose devices this one cannot reach. */
+  /** Members that run, but whose devices this member cannot reach. */
   private unlinkedMembers(): string[] {
     const { peers } = this.member;
     const verdict = peers.verdict();
@@ -415,7 +415,9 @@ export class Failover {
     );
   }
 
-  /** For members with a quorum whose database cluster has none. Waits for an election first. */
+  /**
+   * For members with a quorum whose database cluster has no quorum. Waits for an election first.
+   */
   private async forceDatabase(): Promise<Outcome> {
     if (await this.waitForElection())
       throw refusal(

@@ -70,7 +70,7 @@ export const membershipCallTable = {
     allowShared: flag,
   }).returns<{ device: string; folder: string; oldFolder: string | null }>(),
   'disk-accept-loss': takes({ devices: ids, confirmed: flag }).returns<LossReport>(),
-  // From the member that has the disk to the controller.
+  // The member that has the disk makes this call to the controller.
   'disk-check': takes({
     device: name,
     action: Type.Enum(['stop', 'replace']),
@@ -80,7 +80,7 @@ export const membershipCallTable = {
   'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
   'node-list': takes({}).returns<NodeListEntry[]>(),
   'node-remove': takes({ ...machine, force: flag, keepSecrets: flag }).returns<{
-    /** The controller replaces the secrets that the member knew, once it has left. */
+    /** The controller replaces the secrets that the member knew, once the member has left. */
     replacesSecrets?: boolean;
     draining?: boolean;
     replicas?: number;
@@ -113,7 +113,7 @@ export const membershipCallTable = {
   }).returns<MaintenanceStatus>(),
   'maintenance-show': takes(machine).returns<MaintenanceStatus>(),
   'maintenance-end': takes(machine).returns<void>(),
-  // From the controller's data plane to its compute service.
+  // The controller's data plane makes this call to its compute service.
   'maintain-host': takes({
     ...machine,
     action: Type.Enum(['plan', 'disable', 'migrate', 'enable']),

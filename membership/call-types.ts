@@ -28,13 +28,15 @@ export const RingChangeRequest = Type.Object({
   retire: Type.Optional(Type.Array(DeviceName, { maxItems: 1000 })),
   /** By device name. `auto` returns to the detected class. */
   classes: Type.Optional(Type.Record(DeviceName, Type.Enum(['ssd', 'hdd', 'auto']))),
-  /** A number is kept from then on. `auto` is one for each disk, up to three. */
+  /**
+   * A number stays in force for later changes. `auto` means one replica for each disk, up to three.
+   */
   replicas: Type.Optional(
     Type.Union([Type.Number({ minimum: 1, maximum: 16 }), Type.Literal('auto')]),
   ),
   overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
   bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
-  /** Accepts what the plan `lowers`. */
+  /** Accepts the loss of redundancy that the plan reports in `lowers`. */
   force: Type.Optional(Type.Boolean()),
 });
 
@@ -72,7 +74,9 @@ export interface RingPlan {
   readonly balance_before: number;
   readonly balance_after: number;
   readonly devices: readonly PlannedDevice[];
-  /** Absent if all disks are of one class. The data of a class that is not `used` is on all. */
+  /**
+   * Absent if all disks are of one class. The data of a class that is not `used` is on all disks.
+   */
   readonly classes?:
     | readonly {
         readonly name: 'ssd' | 'hdd';
@@ -85,7 +89,7 @@ export interface RingPlan {
   readonly kept_because?: string;
   /** Which loss would no longer be survived, as a clause. */
   readonly lowers?: string | undefined;
-  /** The space that the change lacks, as a clause. It is then refused. */
+  /** The space that the change lacks, as a clause. The change is then refused. */
   readonly lacks?: string | undefined;
   /** The bytes to copy between each pair of nodes. */
   readonly links: readonly { readonly from: string; readonly to: string; readonly bytes: number }[];
@@ -132,7 +136,7 @@ export interface RingProgress {
   readonly started_at: string | null;
   readonly ended_at: string | null;
   readonly waits_for: readonly string[];
-  /** Those of `waits_for` that are full. Release 0.6 does not send it. */
+  /** The devices of `waits_for` that are full. Release 0.6 does not send it. */
   readonly full?: readonly string[];
   /**
    * The pass over all partitions that the change waits for: the one that moves the wave's
@@ -144,13 +148,13 @@ export interface RingProgress {
 
 /** The data at risk that `pileus disk accept-loss` reports. */
 export interface LossReport {
-  /** Before it is accepted: a line for each bucket and volume that loses data. */
+  /** Before the loss is accepted: a line for each bucket and volume that loses data. */
   readonly losses?: readonly string[];
   readonly devices: readonly string[];
   readonly partitions: number;
   /** Partitions with a majority of their replicas on `devices`. */
   readonly partitionsAtRisk: number;
-  /** Of those, the partitions that have no other replica. */
+  /** The partitions at risk that have no other replica. */
   readonly partitionsLost: number;
   /** Codes such as `4+2`, of which objects may have lost too many fragments. */
   readonly erasureCodes: readonly string[];
@@ -193,7 +197,7 @@ export type UpgradeStep = 'check' | 'handover' | 'install' | 'restart' | 'verify
 export interface UpgradeReport {
   readonly state: 'running' | 'failed' | 'done';
   readonly done: readonly string[];
-  /** `step` applies to the first of them. */
+  /** `step` applies to the first of these members. */
   readonly remaining: readonly string[];
   readonly step: UpgradeStep;
   readonly release: Release | null;
@@ -214,7 +218,10 @@ export interface CaReport {
   readonly tokenKeysError?: string;
   /** A removed member's secrets are not all replaced yet. */
   readonly isRemovalPending?: boolean;
-  /** Of `ca show`: each joined region that still accepts the former link key, with the remedy. */
+  /**
+   * Only in the result of `ca show`: each joined region that still accepts the former link key,
+   * with the remedy.
+   */
   readonly openRegions?: readonly string[];
   /** The machines that the last rotation did not wait for. */
   readonly without: readonly string[];

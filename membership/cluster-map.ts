@@ -75,7 +75,10 @@ export const withAcceptedLoss = (map: ClusterMap): ClusterMap => ({
 
 type Epochs = Pick<ClusterMap, 'epoch' | 'lossEpoch'>;
 
-/** Release 0.5.0 stored a map without its `lossEpoch`, so one of the same epoch can add to it. */
+/**
+ * Release 0.5.0 stored a map without its `lossEpoch`, so a map of the same epoch can add that
+ * field.
+ */
 export const supersedes = (map: Epochs, known: Epochs): boolean =>
   (map.epoch - known.epoch || (map.lossEpoch ?? 0) - (known.lossEpoch ?? 0)) > 0;
 

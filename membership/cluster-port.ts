@@ -27,7 +27,7 @@ export const alpn = {
   renew: 'pileus-renew/1',
 } as const;
 
-/** Under this server name the port shows the member's own certificate. */
+/** For this TLS server name, the port presents the member's own certificate. */
 export const memberServerName = 'member.pileus.internal';
 
 export const metadataPath = '/metadata';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 
 /**
  * A package has the commit in `membership/commit.txt`, written by `git archive` or by the Debian
- * build. A clone has it in `.git`. Any other copy has none.
+ * build. A clone has the commit in `.git`. Any other copy has none.
  */
 export const findCommit = (root: string): string | undefined =>
   [read(root, 'membership/commit.txt'), headOf(root)].find((text) => /^[0-9a-f]{40,}$/.test(text));

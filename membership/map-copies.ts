@@ -35,7 +35,7 @@ interface StoredCopy extends Copy {
   readonly device: string;
 }
 
-/** The files in a device's folder. One that is missing, unreadable or slow is omitted. */
+/** The files in a device's folder. A file that is missing, unreadable or slow is omitted. */
 interface DeviceFiles {
   readonly device: string;
   readonly copy: unknown;
@@ -46,8 +46,8 @@ interface DeviceFiles {
 const copyingOn = memoizeWeakly<Disk, KeyedLocks>(() => new KeyedLocks());
 
 /**
- * Runs before `ring/` records the disks, so that the copies are never older than it. A device that
- * cannot store its copy is logged.
+ * Runs before `ring/` records the disks, so that the copies are never older than `ring/`. A device
+ * that cannot store its copy is logged.
  */
 export function copyMap(
   folder: DataFolder,

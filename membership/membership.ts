@@ -3,10 +3,10 @@
  * of a new map.
  *
  *  1. The map is persisted, on a majority of the members if there are any, so that the next
- *     controller continues with it.
- *  2. This process switches to it and drains operations on the old map; then the other API nodes
- *     do.
- *  3. Storage nodes receive it, and reject clients with an older one.
+ *     controller continues with that map.
+ *  2. This process switches to the new map and drains operations on the old map; then the other API
+ *     nodes do.
+ *  3. Storage nodes receive the map, and reject clients with an older map.
  *
  * Invariant: consecutive maps differ in at most one replica per partition. Before the next map,
  * every client has completed step 2 or is fenced by step 3.
@@ -20,7 +20,7 @@ import { readsGrownRings } from './map-release.ts';
 
 /** Sends a map to a group of peers, such as the members or the connected nodes. */
 export interface MapPublisher {
-  /** Returns the names of the peers that have adopted it. */
+  /** Returns the names of the peers that have adopted the map. */
   publish(map: ClusterMap): Promise<ReadonlySet<string>>;
 }
 
@@ -39,7 +39,7 @@ export interface MembershipParts {
   saveMap(map: ClusterMap): Promise<void> | void;
   /** Devices of this process, by ring id. */
   readonly local: Map<number, DeviceService>;
-  /** One of them has left the ring, and no client of this process uses it any more. */
+  /** A local device has left the ring, and no client of this process uses it any more. */
   onLeft?(id: number): void;
   connect(
     node: ClusterNode,
@@ -48,7 +48,7 @@ export interface MembershipParts {
   ): NodeClient;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Another process changes the map, and sends it to this one. */
+  /** Another process changes the map, and sends it to this process. */
   readonly isFollower?: boolean;
   /** This machine's name, if it is a member. */
   readonly member?: string | undefined;
@@ -57,11 +57,11 @@ export interface MembershipParts {
 /** Where a cluster of members keeps its map. */
 export interface SharedMap {
   isLeading(): boolean;
-  /** Resolves when a majority has stored it. */
+  /** Resolves when a majority has stored the map. */
   commit(map: ClusterMap): Promise<void>;
 }
 
-/** `devices` are those that have moved there. */
+/** `devices` are the devices that have moved to this address. */
 export type NodeAddress = Pick<ClusterNode, 'name' | 'host' | 'port'> &
   Partial<Pick<ClusterNode, 'devices'>>;
 
@@ -89,7 +89,7 @@ export class Membership {
   /** The members' current addresses and devices, which override those of the map. */
   addresses: readonly NodeAddress[] = [];
 
-  /** Each lists the releases of a group of peers. An unknown one is empty. */
+  /** Each function lists the releases of a group of peers. An unknown release is empty. */
   readonly peerReleases: (() => readonly string[])[] = [];
 
   /** This process has received a map from a controller. */
@@ -219,7 +219,7 @@ export class Membership {
     this.isLed = true;
     return this.whileUnchanged(async () => {
       if (!supersedes(map, this.current)) return;
-      // A map that release 0.5.0 stored lacks it.
+      // A map that release 0.5.0 stored lacks `lossEpoch`.
       const { lossEpoch = this.current.lossEpoch } = map;
       await this.activate(lossEpoch === undefined ? map : { ...map, lossEpoch });
     });
@@ -268,7 +268,7 @@ export class Membership {
     this.parts.log.info({ epoch: map.epoch, moving: map.next !== undefined }, 'the ring changed');
   }
 
-  /** Sends the map until the nodes without it cannot form a majority of any partition. */
+  /** Sends the map until the nodes that lack the map cannot form a majority of any partition. */
   private async spread(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();

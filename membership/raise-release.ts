@@ -1,4 +1,6 @@
-/** Ends a rolling upgrade: once no machine is older than a release, the map refuses such ones. */
+/**
+ * Ends a rolling upgrade: once no machine is older than a release, the map refuses older machines.
+ */
 import { admitsOnly } from './map-release.ts';
 import type { Membership } from './membership.ts';
 import { isOlder } from './version.ts';
@@ -6,7 +8,10 @@ import { isOlder } from './version.ts';
 /** No map lists the API nodes, so they get this long to connect after a start. */
 const checkMs = 10_000;
 
-/** Resolves when the map has it. Every member runs this, since any may become the controller. */
+/**
+ * Resolves when the map has the new `releaseMin`. Every member runs this, since any may become the
+ * controller.
+ */
 export async function raiseReleaseMin(
   membership: Pick<Membership, 'map' | 'clock' | 'isFollower' | 'peerReleases' | 'change'>,
   release: string,
@@ -18,7 +23,7 @@ export async function raiseReleaseMin(
   while (!admitsOnly(membership.map, release)) {
     await membership.clock.sleep(checkMs, signal);
     if (!isDue()) continue;
-    // A change waits for its turn, and an older machine may have joined meanwhile.
+    // A change waits for earlier changes, and an older machine may have joined meanwhile.
     await membership.change((map) => (isDue() ? { ...map, releaseMin: release } : map), signal);
   }
 }

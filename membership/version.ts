@@ -41,7 +41,7 @@ export const acceptsVersion = (reported: string): boolean => worksWith(version, 
 /** For the region link, which is below this module. */
 export const ownRelease = { version, accepts: acceptsVersion };
 
-/** The refusal of a machine whose release cannot run beside this one; undefined if it can. */
+/** The refusal of a machine whose release cannot run beside this release; otherwise undefined. */
 export function releaseMismatch(machine: string, theirs = unnumbered): Failure | undefined {
   if (acceptsVersion(theirs)) return undefined;
   const named = theirs === unnumbered ? '0.3 or earlier' : theirs;

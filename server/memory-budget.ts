@@ -1,7 +1,10 @@
 /** Divides the memory of a machine, or a container's limit, between caches and work in flight. */
 import { MemoryBudget, type MemoryBudgetOptions, type SettingsDeclaration } from '#common';
 
-/** With this much memory the declared defaults apply. With less they shrink in proportion. */
+/**
+ * With this much memory the declared defaults apply. With less memory, the defaults shrink in
+ * proportion.
+ */
 const ampleBytes = 2 * 1024 ** 3;
 /** What the processes take before any cache is filled. */
 const baseBytes = 160 * 1024 ** 2;
@@ -12,9 +15,9 @@ const budgeted: Readonly<Record<string, readonly string[]>> = {
   storage: ['rowCacheBytes', 'indexCacheBytes'],
 };
 
-/** Of what the processes leave. The rest is for caches, garbage and the kernel. */
+/** The share of what the processes leave. The rest is for caches, garbage and the kernel. */
 const inFlightShare = 0.4;
-/** With less, not even a few transfers would fit. */
+/** With less memory, not even a few transfers would fit. */
 const budgetBytesMin = 32 * 1024 ** 2;
 
 /** The main thread has the jobs, and serves slow clients alone, since they cause no load. */
@@ -36,7 +39,7 @@ export function createMemoryBudget(
   return new MemoryBudget({ clock, bytes, limitGarbage, pauses });
 }
 
-/** A settings document that lies below the operator's. */
+/** A settings document that lies below the operator's document. */
 export function defaultsWithin(
   memoryBytes: number,
   sections: Readonly<Record<string, SettingsDeclaration>>,

@@ -33,7 +33,9 @@ interface Step<Name extends keyof Parts> {
   readonly number: number;
   readonly name: string;
   readonly part: Name;
-  /** It needs a quorum or the other plane, so it retries in the background until it succeeds. */
+  /**
+   * The step needs a quorum or the other plane, so it retries in the background until it succeeds.
+   */
   readonly inBackground?: true;
   run(part: Parts[Name], context: Context & { readonly signal: AbortSignal }): Promise<void>;
 }
@@ -98,7 +100,10 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
   },
 ];
 
-/** These take about two minutes, in which the other plane and a quorum may still be starting. */
+/**
+ * These attempts take about two minutes, in which the other plane and a quorum may still be
+ * starting.
+ */
 const quietAttempts = 8;
 
 /** A failed step fails the opening of its part, unless it runs in the background. */

@@ -1,7 +1,7 @@
 /**
  * The settings that an operator sets, each with the occasion for it. Only these are in the manual
- * and in `pileus settings show`. The others tune internals: tests set them, and so may the files
- * of earlier releases, where they keep their effect.
+ * and in `pileus settings show`. The other settings tune internals: tests set them, and so may the
+ * files of earlier releases, where they keep their effect.
  */
 import type { Written } from '#common/settings';
 import type { Settings } from './settings.ts';
@@ -132,7 +132,7 @@ export const operatorSettings: Readonly<Record<string, Partial<Record<Key, strin
 
 type Values = Readonly<Record<string, Readonly<Record<string, Written>>>>;
 
-/** Of `written`, the operator's settings and those that a file or a variable has set. */
+/** Of `written`, the operator's settings and the settings that a file or a variable has set. */
 export function shownSettings(written: Values, given: ReadonlySet<string>): Values {
   const shown = given.union(new Set(Object.values(operatorSettings).flatMap(Object.keys)));
   const sections = Object.entries(written).flatMap(([section, values]) => {

@@ -33,7 +33,10 @@ export function findSystems(folder: DataFolder): Record<string, string> {
   return Object.fromEntries(systems.filter(([, system]) => system !== ''));
 }
 
-/** A backup lacks the original's variables, so a system that a variable names counts as its. */
+/**
+ * A backup lacks the original's variables, so a system that a variable names counts as the
+ * original's.
+ */
 export function refuseOriginalSystems(folder: DataFolder, env = process.env): void {
   const copy = findRestoredCopy(folder);
   if (copy === undefined) return;

@@ -21,7 +21,7 @@ import { examineFolder, type Settings, writtenAt } from './settings.ts';
 import { withoutEffect } from './settings-effects.ts';
 import { findUndoneCause } from './settings-fallback.ts';
 
-/** `settings` are those that the cloud runs with, and absent while it is down. */
+/** `settings` are the settings that the cloud runs with, and absent while the cloud is down. */
 export type CheckContext = Pick<ProcessContext<Settings>, 'clock' | 'net'> & {
   readonly settings?: Settings;
 };
@@ -78,7 +78,7 @@ export const overridden = (
 
 function checkPath(folder: DataFolder, key: string, path: string): void {
   const isPath = /(File|Folder|Program)$/.test(key) && !/^api\.(certificate|key)File$/.test(key);
-  // Some are relative to the data folder, and others to the working directory.
+  // Some paths are relative to the data folder, and others to the working directory.
   if (isPath && ![path, resolve(folder.root, path)].some((one) => folder.files.existsSync(one)))
     throw refused(`${key}: ${path} does not exist. Create it first`);
 }

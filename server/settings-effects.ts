@@ -66,7 +66,9 @@ const conditions: readonly Condition[] = [
   ofStage(/^swift\.sync/, 'container-sync'),
 ];
 
-/** A warning for each of `keys`, by default all, that differs from its default in vain. */
+/**
+ * A warning for each of `keys`, by default all, that differs from its default and has no effect.
+ */
 export function withoutEffect(
   { settings, written }: Pick<ExaminedSettings<typeof settingsSections>, 'settings' | 'written'>,
   keys = Object.entries(written).flatMap(([section, all]) =>

@@ -8,7 +8,7 @@ import { readVariable } from '#common/system/environment';
 type Sections = Readonly<Record<string, SettingsDeclaration>>;
 type Environment = NodeJS.ProcessEnv;
 
-/** The variables that are no settings. */
+/** The variables that are not settings. */
 const others = [
   ...['DATA', 'HOST', 'PORT_BASE', 'ONLY', 'REPLICAS', 'USER', 'TRACE', 'INSTALLS', 'EVERY_START'],
   ...['ACCESS_KEY', 'SECRET_KEY', 'ADMIN_USER', 'ADMIN_PASSWORD', 'BUCKETS', 'IMAGE_MIRROR'],
@@ -18,7 +18,10 @@ const others = [
   'SUPERVISOR',
 ].map((name) => `PILEUS_${name}`);
 
-/** Those of the tests, and those that Kubernetes sets for a service whose name begins so. */
+/**
+ * The variables of the tests, and those that Kubernetes sets for a service whose name begins with
+ * `pileus`.
+ */
 const foreign = /^PILEUS_(TEST_|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d))/;
 
 function* variablesOf(sections: Sections) {

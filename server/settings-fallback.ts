@@ -1,11 +1,11 @@
 /**
- * Puts the previous `settings.yaml` back if a restart fails with a changed one. The starting
+ * Puts the previous `settings.yaml` back if a restart fails with a changed file. The starting
  * process does it, because the command may be gone, and a member that is down receives no file.
  *
  * 1. Before it restarts, the cloud records the text with which it started.
  * 2. If the next start fails, it keeps the changed file as `settings.yaml.rejected`, writes that
  *    text back, records the cause, and starts again. Members share the file like any edit.
- * 3. If it succeeds, it deletes the record, so that no later failure undoes the change.
+ * 3. If the start succeeds, it deletes the record, so that no later failure undoes the change.
  *
  * The record names the supervisor, whose PID lasts through restarts. That alone does not tell a
  * later `up` from the restart: in a container, every supervisor has the same PID.
@@ -17,7 +17,7 @@ import { type DataFolder, findRunningPid, writePrivate } from '#membership/folde
 
 const Fallback = Type.Object({
   supervisor: Type.Integer(),
-  /** In base64, since the file need not be UTF-8. Empty also if there was none. */
+  /** In base64, since the file need not be UTF-8. Empty also if there was no file. */
   previous: Type.String(),
   cause: Type.Optional(Type.String()),
 });
@@ -45,7 +45,7 @@ function findFallback(folder: DataFolder) {
   return isCurrent ? record : undefined;
 }
 
-/** After a failed start. Returns whether there are other settings to start with. */
+/** Called after a failed start. Returns whether there are other settings to start with. */
 export function fallBack(folder: DataFolder, cause: string): boolean {
   const [record, changed] = [findFallback(folder), storedSettings(folder)];
   if (record === undefined || record.cause !== undefined || record.previous === changed)
@@ -56,7 +56,7 @@ export function fallBack(folder: DataFolder, cause: string): boolean {
   return true;
 }
 
-/** After a successful start. A cause stays, for the command to report. */
+/** Called after a successful start. A cause stays, for the command to report. */
 export function endFallback(folder: DataFolder): void {
   if (findUndoneCause(folder) === undefined) folder.files.rmSync(pathOf(folder), { force: true });
 }

@@ -1,4 +1,6 @@
-/** Plans an edit of `settings.yaml` that keeps its comments, or refuses one that cannot apply. */
+/**
+ * Plans an edit of `settings.yaml` that keeps its comments, or refuses an edit that cannot apply.
+ */
 
 import * as fs from 'node:fs';
 import { isMap, parseDocument } from 'yaml';
@@ -110,7 +112,7 @@ function parseChange(key: string, text: string | undefined) {
   }
 }
 
-/** These shape a new cloud's ring, and are not read again. */
+/** These settings shape a new cloud's ring, and are not read again. */
 const ofFirstStart = ['cloud.devices', 'cloud.replicas', 'cloud.partPower'];
 
 function checkApplies(
@@ -126,7 +128,7 @@ function checkApplies(
   }
 }
 
-/** The command may run as root for a cloud that does not. */
+/** The command may run as root for a cloud that does not run as root. */
 function writeAsOwner(folder: DataFolder, path: string, text: string): void {
   fs.mkdirSync(folder.root, { recursive: true, mode: 0o700 });
   const { uid, gid } = fs.statSync(folder.root);

@@ -1,6 +1,6 @@
 /**
- * Migrates stored settings that were renamed or removed. A start rewrites the files that it may.
- * Every reader migrates in memory too, for read-only files, backups and the cluster record.
+ * Migrates stored settings that were renamed or removed. A start rewrites the files that it may
+ * change. Every reader migrates in memory too, for read-only files, backups and the cluster record.
  */
 import { basename, join } from 'node:path';
 import { type Document, isMap, isScalar, parse, parseDocument } from 'yaml';
@@ -22,7 +22,7 @@ const renamed: readonly (readonly [section: string, former: string, present?: st
   ['gateway', 'logFilesMax'],
 ];
 
-/** True if it changed anything. Where both names are set, their values had to be equal. */
+/** True if anything was changed. Where both names are set, their values had to be equal. */
 export function migrateDocument(document: Document): boolean {
   let isChanged = false;
   for (const [section, former, present] of renamed)

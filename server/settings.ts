@@ -243,7 +243,7 @@ export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>
 /**
  * Members share `settings.yaml`. A value in `settings.local.yaml` replaces it on this machine, and
  * a variable replaces both. `draft` takes the place of `settings.yaml`. `given` has the
- * `SECTION.NAME` of each setting that one of the three has set.
+ * `SECTION.NAME` of each setting that one of the three sources has set.
  */
 export function examineFolder(
   folder: DataFolder,

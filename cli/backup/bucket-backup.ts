@@ -9,7 +9,7 @@ import { Failure, isFailure, randomHex, systemRandom } from '#common';
 
 /** Every part but the last has at least this size. */
 const partBytes = 8 * 1024 * 1024;
-/** Earlier releases report this header as that of a newer backup. */
+/** Earlier releases report this header as the header of a newer backup. */
 const manifestHeader = 'PILEUSCB\x02';
 
 const partName = (prefix: string, index: number): string =>
@@ -29,7 +29,7 @@ export class BucketBackup {
   async write(bytes: AsyncIterable<Buffer>): Promise<void> {
     const obsolete = await this.currentParts();
     const head = await this.uploadParts(bytes);
-    // If this fails it may still have taken effect, so both sets of parts must stay.
+    // A PUT that fails may still have taken effect, so both sets of parts must stay.
     await this.store.put(partName(this.name, 0), [head]);
     await this.discard(obsolete);
   }
@@ -97,7 +97,7 @@ export class BucketBackup {
     }
   }
 
-  /** S3 returns 403 for an archived object, and for a missing one without list permission. */
+  /** S3 returns 403 for an archived object, and for a missing object without list permission. */
   private async find(name: string): Promise<Buffer | undefined> {
     try {
       return await this.store.get(name);

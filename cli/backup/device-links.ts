@@ -42,7 +42,9 @@ export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): vo
   fs.rmSync(restored.path(linkingFolderFile), { force: true });
 }
 
-/** A disk with data that the restore would link by itself, only because the original had it. */
+/**
+ * A disk with data that the restore would link by itself, only because the original had that disk.
+ */
 export const findOriginalDisk = (folder: DataFolder, restored: DataFolder): string | undefined =>
   Object.entries(readLinks(restored)).find(
     ([device, path]) => entryAt(folder.path('devices', device)) === undefined && isDisk(path),
@@ -69,7 +71,10 @@ function readLinks(restored: DataFolder): Record<string, string> {
   return links;
 }
 
-/** A disk of the data folder that is not empty, or one of the cluster where the backup had it. */
+/**
+ * A disk of the data folder that is not empty, or a disk of the cluster at the path that the backup
+ * records.
+ */
 export async function findUsedDisk(
   folder: DataFolder,
   restored: DataFolder,
@@ -85,7 +90,10 @@ export async function findUsedDisk(
   return undefined;
 }
 
-/** Whether the backup is of a single machine, and new disks are where it had its own. */
+/**
+ * Whether the backup is of a single machine, and new disks are where that machine had its own
+ * disks.
+ */
 export function hasReplacedDisks(folder: DataFolder, restored: DataFolder): boolean {
   if (findMemberId(restored) !== undefined || loadMap(restored)?.nodes.length) return false;
   const links = readLinks(restored);
@@ -108,8 +116,9 @@ export function clearEmptyDevices(folder: DataFolder): void {
 }
 
 /**
- * Decides what the next start does with empty device folders, and says so. One is refilled from
- * the others. Several are more likely not mounted, and formatting would disown the real disks.
+ * Decides what the next start does with empty device folders, and says so. One empty folder is
+ * refilled from the other devices. Several empty folders are more likely not mounted, and
+ * formatting would disown the real disks.
  */
 export async function settleEmptyDevices(folder: DataFolder, areLost: boolean): Promise<string[]> {
   const paths = emptyDevices(folder);
@@ -134,7 +143,7 @@ export async function settleEmptyDevices(folder: DataFolder, areLost: boolean): 
   ];
 }
 
-/** The folders of this machine's devices that hold none. */
+/** The folders of this machine's devices that hold no device. */
 export function emptyDevices(folder: DataFolder): string[] {
   const inUse = readDevicesInUse(folder);
   const nodes = loadMap(folder)?.nodes ?? [];

@@ -22,7 +22,7 @@ const pathIn = (folder: DataFolder): string => folder.path('log', 'last-backup')
 
 export function recordBackup(folder: DataFolder, { atMs, place, flags }: BackupRecord): void {
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
-  // Root may have written the previous one, which the folder's owner can only remove.
+  // Root may have written the previous record, which the folder's owner can only remove.
   fs.rmSync(pathIn(folder), { force: true });
   using file = openDescriptor(pathIn(folder), 'wx');
   // The folder's owner must be able to read root's record under any umask. The folder is private.
@@ -55,7 +55,7 @@ function isGone(path: string): boolean {
   }
 }
 
-/** The line is not synced, and one that a power loss has cut counts as none. */
+/** The line is not synced, and a line that a power loss has truncated counts as no record. */
 function parseRecord(line: string): BackupRecord | undefined {
   const [, time = '', words = '', place = ''] = /^(\S+) \[(\S*)\] (.+)\n$/s.exec(line) ?? [];
   const atMs = Date.parse(time);

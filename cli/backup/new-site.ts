@@ -1,9 +1,9 @@
 /**
- * Unties an unpacked backup from its lost hardware, so that the next start is a first start with
+ * Detaches an unpacked backup from its lost hardware, so that the next start is a first start with
  * the restored database and keys.
  *
- * The cluster gets a new ID. A disk or member of the lost site that turns up is then a stranger,
- * and its ring, whose epoch is higher, cannot replace the new one.
+ * The cluster gets a new ID. A disk or member of the lost site that reappears then counts as
+ * foreign, and its ring, whose epoch is higher, cannot replace the new ring.
  */
 
 import * as fs from 'node:fs';
@@ -24,7 +24,7 @@ import { migrateDocument } from '#server/settings-migration';
 /** The entries of a data folder that mean nothing without its disks and machines. */
 export const ofLostSite =
   /^(ring|member-id|node\.yaml|hosts|hosts\.json|clock\.json|iscsi|gateway|replicator|positions)$/;
-/** The next start issues them again, under the same CA. */
+/** The next start issues these certificates again, under the same CA. */
 const machineCertificates = /^(member|controller|public)\.(pem|key)$/;
 
 /** Returns notes for the operator. */

@@ -56,7 +56,7 @@ export async function unlockPlace(address: string, asOfMs?: number): Promise<Acc
   const isWhole = (await hasRepository(store)) && (await store.list('backups/')).length > 0;
   if (!isWhole && asOfMs === undefined) await refuseDeleted(store, address);
   const access = await withPassphrases((readings) => unlock(place, readings));
-  // The cloud keeps keys and marks by this ID, and the past state is not the present one.
+  // The cloud keeps keys and marks by this ID, and the past state is not the present state.
   return asOfMs === undefined ? access : { ...access, id: `${access.id}-${asOfMs}` };
 }
 
@@ -90,7 +90,7 @@ export async function prepareTarget(
   throw new Failure('conflict', 'another-cloud', message);
 }
 
-/** A mistyped name would get a bucket without the intended one's versioning. */
+/** A mistyped name would get a bucket without the intended bucket's versioning. */
 async function confirmBucket({ bucket, endpoint }: BackupTarget): Promise<void> {
   const fact = `${endpoint} has no bucket ${bucket}`;
   if (await isConfirmed(`${fact}. Create it, without versioning?`)) return;

@@ -21,7 +21,7 @@ export function traitNotes({ keepsVersions, mayDeleteVersions, lockDays }: Targe
   ];
 }
 
-/** For a place that seems to hold no backups. Fails if its versions do. */
+/** For a place that seems to hold no backups. Fails if its noncurrent versions hold backups. */
 export async function refuseDeleted(store: S3Store, place: string): Promise<void> {
   let lastMs = 0;
   try {

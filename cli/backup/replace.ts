@@ -58,7 +58,7 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
     );
   if (isNewSite) clearEmptyDevices(folder);
   else restoreDeviceLinks(folder, restored);
-  // Redundant copies of the replaced files would otherwise be mistaken for current ones.
+  // Redundant copies of the replaced files would otherwise be mistaken for current files.
   const old = ['pileus.json', ...names, ...lost, 'kept'].filter((name) =>
     fs.existsSync(folder.path(name)),
   );
@@ -74,7 +74,9 @@ export function replaceDataFolder(folder: DataFolder, restored: DataFolder): str
   return aside;
 }
 
-/** Only the database of such a folder is replaced. It is the original, or is held already. */
+/**
+ * Only the database of such a folder is replaced. The folder is the original, or is held already.
+ */
 export const staysMember = (folder: DataFolder, restored: DataFolder): boolean =>
   !fs.existsSync(newSiteMarkerPath(restored)) &&
   fs.existsSync(folder.path('pileus.json')) &&

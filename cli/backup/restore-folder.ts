@@ -26,7 +26,9 @@ export interface RestoreOptions {
   /** The operator says that the cloud replaces its original. */
   readonly takeOver?: boolean | undefined;
   readonly source?: RestoredCopy['source'];
-  /** Further files by their path in the folder, which appear together with those of the archive. */
+  /**
+   * Further files by their path in the folder, which appear together with the files of the archive.
+   */
   readonly files?: Readonly<Record<string, string>>;
 }
 
@@ -48,7 +50,8 @@ export async function restoreFolder(
     else if (emptyDisks) notes.push(...(await dropLostSite(folder, restored)));
     if (!takesOver && !staysMember(folder, restored)) {
       markAsCopy(restored, source);
-      // Like a restore in place, this asks for the original's disks. A rehearsal never does.
+      // Like a restore in place, this asks for the original's disks. A rehearsal never asks for
+      // them.
       const isInPlace = !emptyDisks && isOriginalPath(folder, restored);
       if (!isInPlace) refuseOriginalDisks(folder, restored);
     }

@@ -85,7 +85,7 @@ async function stopCloud(folder: DataFolder): Promise<void> {
     return print(
       `Stopped, but process ${dataPlane} waits for a hung disk and keeps the data folder locked. It ends when the disk answers or is detached (docs/operator/disks.md).`,
     );
-  // A service manager may have started it again already.
+  // A service manager may have started the cloud again already.
   if ((await findOccupant(folder)) === undefined) releaseDataFolder(folder);
   print('Stopped.');
 }

@@ -97,7 +97,7 @@ function cellsOf({ id, name, status, size, format, reason }: ImageSummary): stri
   return [name || '-', status, format ?? '-', bytes, id, reason ?? ''];
 }
 
-/** The ID comes first, where scripts take it from. */
+/** The ID comes first, because scripts read it from there. */
 function lineText({ id, name, status, size, format = '', reason }: ImageSummary): string {
   const bytes = size === undefined ? '' : renderBytes(size);
   const why = reason === undefined ? '' : `  ${reason}`;

@@ -111,7 +111,7 @@ async function printLog(reader: LogReader, options: Options): Promise<void> {
   process.stderr.write(`${printableLine(`No line matches.${known}`)}\n`);
 }
 
-/** They are in the request log. `former` reads the file that releases before 0.7 wrote. */
+/** Refusals are in the request log. `former` reads the file that releases before 0.7 wrote. */
 async function printRefusals(former: LogReader, options: Options): Promise<void> {
   const { follow = false, since, lines = since === undefined ? linesDefault : undefined } = options;
   const logs = new MergedLogs(localRequestLog(folderOf(options)), { refused: true });

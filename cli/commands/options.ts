@@ -78,7 +78,7 @@ export const sizeArgument = amountArgument(parseSize, 'size', 'GiB');
 /** In bytes a second. */
 export const rateArgument = amountArgument(parseRate, 'rate');
 
-/** As `rateArgument`, but 0 is valid, and a small number needs a unit. */
+/** Like `rateArgument`, but 0 is valid, and a small number needs a unit. */
 export const rateLimitArgument = (text: string): number =>
   text === '0' ? 0 : amountArgument(parseRate, 'rate', 'MiB/s')(text);
 
@@ -95,7 +95,7 @@ export const integerArgument = (min: number, max: number) =>
 export const numberArgument = (min: number, max: number) =>
   argumentOf((text) => parseNumber(text, { min, max }));
 
-/** Says how it understood the time, on standard error so that JSON output stays whole. */
+/** Prints how the time was understood, on standard error so that JSON output stays whole. */
 const timeArgument = (direction: 'past' | 'future') =>
   argumentOf((text) => {
     const atMs = parseTime(text, Date.now(), direction);
@@ -123,7 +123,7 @@ export function print(value: unknown, end = '\n'): void {
 
 /**
  * For a document that a program reads, such as YAML, XML or a script, in which an escape would
- * change a value. Only a terminal gets it escaped.
+ * change a value. Only a terminal gets the document escaped.
  */
 export function printDocument(text: string, end = '\n'): void {
   if (process.stdout.isTTY) print(text, end);

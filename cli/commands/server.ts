@@ -24,7 +24,9 @@ export function serverCommand(): Command {
   return command;
 }
 
-/** The form that the words after `server` mean. Each is parsed alone, since both have `--json`. */
+/**
+ * The form that the words after `server` mean. Each form is parsed alone, since both have `--json`.
+ */
 export function serverCommandFor(words: string[]): Command {
   const minio = minioCommand();
   const group = groupCommand('server', about, verbs());

@@ -196,7 +196,10 @@ const renderAllEndpoints = ({ services, endpoints }: CloudStatus): string[] => [
   ...Object.entries(endpoints).map(([name, url]) => `${name.padEnd(14)} ${url}`),
 ];
 
-/** Unless there are few and all are asked for, only those that need attention are listed. */
+/**
+ * Unless there are few devices and all are asked for, only the devices that need attention are
+ * listed.
+ */
 function renderDevices(
   { devices, capacity }: CloudStatus,
   { shownMax, isVerbose }: { readonly shownMax: number; readonly isVerbose: boolean },

@@ -4,7 +4,7 @@ import { loadFromCheckout } from '../checkout.ts';
 import { integerArgument } from './options.ts';
 
 export interface Shard {
-  /** From 1. */
+  /** Counts from 1. */
   readonly index: number;
   readonly count: number;
 }

@@ -3,7 +3,8 @@
  *
  * 1. Lock and check the folder, and check the ports. After a failure here nothing is running.
  * 2. Run this program detached with `--foreground`, under the supervisor, with output to a log.
- * 3. Poll the control socket until the cloud is healthy. If it exits, report its last message.
+ * 3. Poll the control socket until the cloud is healthy. If the cloud exits, report its last
+ *    message.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -99,7 +100,7 @@ const orVariable = (option: Option, variable: string): Option =>
 const portArgument = (text: string): number =>
   text === '0' ? 0 : integerArgument(1024, portBaseMax)(text);
 
-/** `firstSettings` become the `settings.yaml` of a new folder that has none. */
+/** `firstSettings` become the `settings.yaml` of a new folder that has no such file. */
 export function upCommand(firstSettings?: string): Command {
   return (
     new Command('up')
@@ -240,7 +241,8 @@ export function upCommand(firstSettings?: string): Command {
           // The start may be waiting for Vault.
           if (key !== undefined) await takeUsedDisks(folder, { ...options, key }, choice);
           await waitUntilHealthy(folder);
-          // A container's variable outlasts a later `ring apply --replicas`, so it only warns.
+          // A container's variable outlasts a later `ring apply --replicas`, so a mismatch is only
+          // a warning.
           const replicas = process.env.PILEUS_REPLICAS ? undefined : options.replicas;
           await checkRunningCloud(folder, { ...choice, replicas });
           warn(changedSettings(folder));
@@ -280,7 +282,10 @@ async function echoUnlessDetached(folder: DataFolder): Promise<void> {
   echoLog(folder.path('log', 'pileus.log'), 2, systemClock);
 }
 
-/** With `--host`, and for a member that came back alone. In the foreground it would be logged. */
+/**
+ * With `--host`, and for a member that came back alone. In the foreground the invitation would be
+ * logged.
+ */
 async function invitationFor(folder: DataFolder, options: UpOptions) {
   const { host, foreground, masterKey } = options;
   const isAddress = host !== undefined && !['0.0.0.0', '::'].includes(host);
@@ -368,7 +373,7 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
   const startLog = folder.path('log', 'start.log');
   // A failed start releases the folder before it prints the cause, and ends after that.
   const supervisor = findRunningPid(folder);
-  // Of two concurrent starts only one continues, and both commands wait for it.
+  // Of two concurrent starts only one continues, and both commands wait for that start.
   const hasEnded = () =>
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
     findRunningPid(folder) === undefined &&

@@ -75,7 +75,10 @@ async function verify(request: VerifyRequest, options: Options): Promise<Counts>
   }
 }
 
-/** Only the control plane knows the name of a volume that was renamed. Otherwise this rethrows. */
+/**
+ * Only the control plane knows the name of a volume that was renamed. Rethrows `error` unless a
+ * volume has the name.
+ */
 async function idOfVolume(
   error: unknown,
   { name }: VerifyRequest,

@@ -174,7 +174,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
           ? `${commandName} upgrade --data ${shellWord(folder.root)}`
           : `${commandName} down --data ${shellWord(folder.root)} && ${commandName} up --data ${shellWord(folder.root)}`,
     });
-  // The search reads every device, so it waits until they are sound.
+  // The search reads every device, so it waits until all devices are sound.
   if (status.problems.length === 0)
     for (const warning of await findOwnerless(folder)) warn?.(warning);
   const scans = await scanDocuments(folder);

@@ -1,4 +1,7 @@
-/** Conditions of the host that the networks of servers need. A storage-only cloud has none. */
+/**
+ * Conditions of the host that the networks of servers need. A storage-only cloud needs none of
+ * them.
+ */
 
 import { firewallProblems, type NetworkSettings } from '#cloud/network';
 import { findNetworkObstacle } from '#cloud/network/machine/requirements';

@@ -1,4 +1,4 @@
-/** The ring change that the hardware calls for. Pileus never starts it by itself. */
+/** The ring change that the hardware calls for. Pileus never starts that change by itself. */
 import { isFailure } from '#common';
 import { commandName } from '#common/system/environment';
 import type { RingPlan } from '#membership/call-types';

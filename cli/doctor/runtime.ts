@@ -1,4 +1,4 @@
-/** What Pileus does without under another Node.js than the tested one. */
+/** The features that Pileus lacks under a Node.js version other than the tested version. */
 import * as fs from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';

@@ -68,7 +68,7 @@ export function replaceCommand(): Command {
     });
 }
 
-/** A file that exists is that of an interrupted command. Returns the new key. */
+/** A file that exists was left by an interrupted command. Returns the new key. */
 async function begin(folder: DataFolder, path: string, vault: VaultKey | null | undefined) {
   if (path.startsWith(folder.root + sep)) {
     const message = `${path} would be lost with the data folder. Name a file on another disk`;

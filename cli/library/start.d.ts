@@ -1,9 +1,9 @@
 /// <reference lib="esnext.disposable" />
 
 export interface StartOptions {
-  /** A data folder, which is kept. By default a temporary one is removed at the stop. */
+  /** A data folder, which is kept. By default a temporary folder is removed at the stop. */
   readonly data?: string;
-  /** The first of 20 ports. S3 has the second. By default free ones are chosen. */
+  /** The first of 20 ports. S3 has the second. By default free ports are chosen. */
   readonly portBase?: number;
   /** Buckets to create in a new data folder. */
   readonly buckets?: readonly string[];
@@ -25,7 +25,7 @@ export interface Cloud extends AsyncDisposable {
   };
   /** The data folder, for the `--data` of other commands. */
   readonly data: string;
-  /** Resolves when all of the cloud's processes have ended. It may be called again. */
+  /** Resolves when all of the cloud's processes have ended. May be called again. */
   readonly stop: () => Promise<void>;
 }
 

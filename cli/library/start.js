@@ -61,7 +61,10 @@ function inheritedVariables() {
   return others;
 }
 
-/** The indented JSON document that `up --json` prints; undefined if the output ends before it. */
+/**
+ * The indented JSON document that `up --json` prints; undefined if the output ends before that
+ * document.
+ */
 async function readSummary(output) {
   let text = '';
   for await (const line of createInterface({ input: output })) {

@@ -8,7 +8,9 @@ import { LogReader } from './log-reader.ts';
 const everyMs = 1000;
 const linesMax = 200;
 
-/** A reader that stalls does not hold up the cloud: it misses lines, which stay in the file. */
+/**
+ * A reader that stalls does not hold up the cloud: the reader misses lines, which stay in the file.
+ */
 export function echoLog(path: string, descriptor: number, clock: Clock): void {
   const reader = new LogReader(path, `${path}.1`);
   reader.seekLast(0, () => true);

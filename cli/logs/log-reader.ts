@@ -19,7 +19,8 @@ export class LogReader {
 
   constructor(path: string, rotatedPath: string) {
     this.path = path;
-    // In this order a rotation in between shows one file twice, and loses none that still exists.
+    // In this order a rotation in between shows one file twice, and loses no file that still
+    // exists.
     const [current, rotated] = [open(path), open(rotatedPath)];
     const isSame = rotated !== undefined && rotated.inode === current?.inode;
     if (isSame) fs.closeSync(rotated.descriptor);
@@ -80,7 +81,7 @@ function* linesForward(file: OpenLog): Generator<string> {
   }
 }
 
-/** Begins with an empty line at the end of the last complete one. */
+/** Begins with an empty line at the end of the last complete line. */
 function* linesBackward(descriptor: number): Generator<{ line: string; start: number }> {
   let offset = fs.fstatSync(descriptor).size;
   let rest: Buffer = Buffer.alloc(0);

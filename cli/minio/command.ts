@@ -4,7 +4,7 @@ import { Command, Option } from 'commander';
 import { upCommand, warn } from '../commands/up.ts';
 import type { ServerOptions } from './translate.ts';
 
-/** They change only MinIO's own output, or have no effect there either. */
+/** These flags change only MinIO's own output, or have no effect there either. */
 const outputFlags = ['--anonymous', '--compat', '--no-compat'];
 const unsupported = ['--ftp', '--sftp', '--config-dir'];
 
@@ -16,7 +16,9 @@ Environment, with folders:
 A folder that holds the data of a MinIO with one drive is taken over, and its files stay unchanged.
 docs/operator/container.md lists the other variables.`;
 
-/** Not variables, so that an upgrade changes nothing in an existing folder. */
+/**
+ * These are settings and not variables, so that an upgrade changes nothing in an existing folder.
+ */
 const firstSettings = `# As in MinIO, an upload that gets no new part for a day is aborted.
 s3:
   staleUploadMs: 1d

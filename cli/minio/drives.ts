@@ -46,7 +46,7 @@ export function inspectDrives(patterns: readonly string[]): Drives {
   const [first] = paths;
   if (first === undefined) throw refusal('Name a folder for the data, as in: server /data');
   const minio = paths.find(holdsMinioData);
-  // It is a data folder of `pileus up`.
+  // The path is a data folder of `pileus up`.
   if (paths.length === 1 && fs.existsSync(join(first, 'pileus.json')))
     return { data: first, devices: [], buckets: [], warnings: [] };
   const isFirstStart = !fs.existsSync(join(first, ownFolder, 'pileus.json'));
@@ -86,7 +86,7 @@ function entriesOf(path: string): fs.Dirent[] {
   try {
     return fs.readdirSync(path, { withFileTypes: true });
   } catch (error) {
-    // The start creates a missing folder, and reports one that it cannot write.
+    // The start creates a missing folder, and reports a folder that it cannot write.
     if (['ENOENT', 'EACCES'].includes(systemCodeOf(error) ?? '')) return [];
     throw error;
   }

@@ -1,4 +1,4 @@
-/** Translates `minio server` and its environment into `pileus up` and ours. */
+/** Translates `minio server` and its environment into `pileus up` and the variables of Pileus. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -18,9 +18,9 @@ export interface ServerOptions {
 
 export interface UpCommand {
   readonly args: readonly string[];
-  /** Only those that the environment does not have. */
+  /** Only the variables that the environment does not have. */
   readonly variables: NodeJS.ProcessEnv;
-  /** They must exist before the start. */
+  /** These folders must exist before the start. */
   readonly devices: readonly string[];
   readonly warnings: readonly string[];
   readonly isFirstStart: boolean;

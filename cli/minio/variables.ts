@@ -1,4 +1,4 @@
-/** Translates MinIO's environment variables into ours. */
+/** Translates MinIO's environment variables into those of Pileus. */
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { readOperatorFile } from '#common/documents/operator-file';
@@ -8,10 +8,10 @@ import { bucketsOf, checkAccessKey, checkText } from '#server/control-plane/firs
 
 type Environment = NodeJS.ProcessEnv;
 
-/** Kubernetes sets these for a service whose name begins with `minio`. */
+/** Kubernetes sets these variables for a service whose name begins with `minio`. */
 const serviceLink = /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP)(_\w+)?)$/;
 
-/** MinIO's image sets `NAME_FILE` to these, and so reads the secrets if they exist. */
+/** MinIO's image sets `NAME_FILE` to these names, and so reads the secrets if they exist. */
 const secretNames: Readonly<Record<string, string>> = {
   MINIO_ROOT_USER: 'access_key',
   MINIO_ACCESS_KEY: 'access_key',
@@ -52,11 +52,11 @@ export class MinioVariables {
     this.used.add('MINIO_CONFIG_ENV_FILE');
   }
 
-  /** The name and value of the first that is set. The others are older names. */
+  /** The name and value of the first variable that is set. The other names are older names. */
   find(...names: string[]): readonly [name: string, value: string] | undefined {
     for (const name of names) this.used.add(name).add(`${name}_FILE`);
     for (const name of names) {
-      // The file takes precedence, and a bare name is that of a Docker secret.
+      // The file takes precedence, and a bare name is the name of a Docker secret.
       const usual = secretNames[name];
       const file = this.env[`${name}_FILE`] || (usual && `/run/secrets/${usual}`);
       const named = file && (fs.existsSync(file) ? file : resolve('/run/secrets', file));
@@ -85,7 +85,7 @@ export class MinioVariables {
   }
 }
 
-/** Tools that recreate a container with another image keep the variables of MinIO's. */
+/** Tools that recreate a container with another image keep the variables of MinIO's image. */
 const isImageDefault = (name: string, value: string | undefined): boolean =>
   name === 'MINIO_UPDATE_MINISIGN_PUBKEY' ||
   (name === 'MINIO_KMS_SECRET_KEY_FILE' && value === 'kms_master_key');
@@ -103,7 +103,10 @@ export interface Translation {
 
 const defaultRoot = 'minioadmin';
 
-/** `minio` is a folder of MinIO's that is taken over now, and `stored` one that Pileus has. */
+/**
+ * `minio` is a folder of MinIO's that is taken over now, and `stored` is a folder that Pileus
+ * already uses.
+ */
 export type FolderKind = 'new' | 'minio' | 'stored';
 
 export function translateVariables(minio: MinioVariables, folder: FolderKind): Translation {
@@ -206,7 +209,7 @@ function rootOf(minio: MinioVariables, folder: FolderKind, warnings: string[]): 
       );
       return {};
     }
-    // MinIO served this folder with them, so its clients have them.
+    // MinIO served this folder with these credentials, so its clients have them.
     warnings.push(
       `The root user and password are the well-known ${defaultRoot}. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.`,
     );

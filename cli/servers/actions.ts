@@ -34,7 +34,7 @@ import { Session, unless } from './session.ts';
 import { runSsh } from './ssh.ts';
 import { Task } from './task.ts';
 
-/** Each verb declares those that it takes. */
+/** Each verb declares the options that it takes. */
 export interface VerbOptions extends OutputOptions, NewServer {
   readonly timeout?: number;
   readonly key?: string;

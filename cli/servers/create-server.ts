@@ -4,7 +4,7 @@
  * 1. Check the input, and take what quotas can refuse: a network, an address, a volume, a key pair.
  * 2. Find or upload the image, which can take minutes, and choose a flavor that holds it.
  * 3. Create the server, and mark what is deleted with it.
- * 4. Give it the address, and wait for a login.
+ * 4. Give the server the address, and wait for a login.
  */
 
 import Type from 'typebox';

@@ -7,7 +7,7 @@ export interface Distribution {
   /** Also the user that cloud-init creates. */
   readonly distro: string;
   readonly site: string;
-  /** It has the image, and the list of checksums, such as `SHA512SUMS`. */
+  /** This folder has the image, and the list of checksums, such as `SHA512SUMS`. */
   readonly folder: string;
   readonly file: string;
   readonly hash: 'sha256' | 'sha512';

@@ -23,7 +23,7 @@ export async function ensureImage(task: Task, choice: ImageChoice): Promise<Imag
   const listed = await api.list('image/v2/images?limit=1000', 'images', image);
   const all = listed.map((one) => ({ ...one, name: one.name ?? '' }));
   const own = all.filter(({ owner }) => owner === api.project.id);
-  // An administrator sees every tenant's images, and must not boot one by its name.
+  // An administrator sees every tenant's images, and must not boot a tenant's image by its name.
   const others = all.filter(
     ({ id, visibility }) => !api.isAdmin || visibility === 'public' || id === choice.image,
   );

@@ -45,7 +45,7 @@ export async function consoleLog(api: Session, id: string, length?: number): Pro
   return stripVTControlCharacters(fieldOf(reply, 'output', Type.String())).replaceAll('\r', '');
 }
 
-/** False during an operation. Fails if that has ended in another status. */
+/** False during an operation. Fails if the operation has ended in another status. */
 export function hasStatus(now: Server, status: string): boolean {
   if (now['OS-EXT-STS:task_state'] !== null || now.status === 'BUILD') return false;
   if (now.status === status) return true;

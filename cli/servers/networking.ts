@@ -58,7 +58,9 @@ export async function prepareNetworking(
   return { networkId, groupId, floatingIpId };
 }
 
-/** The named network, or the project's only one if that is routed, or else the automatic one. */
+/**
+ * The named network, or the project's only network if it is routed, or else the automatic network.
+ */
 async function ensureNetwork(task: Task, idOrName: string | undefined): Promise<string> {
   const { api } = task;
   const list = (query: string) => api.list(`${neutron}/networks?${query}`, 'networks', network);
@@ -75,7 +77,7 @@ async function ensureNetwork(task: Task, idOrName: string | undefined): Promise<
   if (only && own.length === 1 && (await findGateway(api, only.id))) return only.id;
   const path = `${neutron}/auto-allocated-topology/${api.project.id}`;
   const { id } = await api.get(path, 'auto_allocated_topology', identified);
-  // A conflict means that another server has begun to use it.
+  // A conflict means that another server has begun to use the network.
   if (!own.some((one) => one.id === id))
     task.onFailure(`network ${id}`, () => unless('conflict', api.remove(path)));
   return id;

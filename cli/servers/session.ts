@@ -111,7 +111,7 @@ export class Session {
       .flatMap((service) => (service.type === type ? service.endpoints : []))
       .filter((one) => one.interface === 'public' && (region ?? one.region) === one.region)
       .map(({ url }) => url.replace(/\/$/, ''));
-    // The catalog of joined regions has the endpoints of each.
+    // The catalog of joined regions has the endpoints of each region.
     const url = urls.find((one) => new URL(one).host === new URL(identityUrl).host) ?? urls[0];
     if (url !== undefined) return url + path.slice(type.length);
     throw new Failure(

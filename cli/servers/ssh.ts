@@ -34,7 +34,9 @@ async function prepareSsh(): Promise<void> {
   fs.mkdirSync(sshPath(), { recursive: true, mode: 0o700 });
 }
 
-/** The key pair is named after its content, so that each of a user's machines has its own. */
+/**
+ * The key pair is named after its content, so that each of a user's machines has its own key pair.
+ */
 export async function ensureKey(): Promise<{ name: string; public_key: string }> {
   await prepareSsh();
   if (!fs.existsSync(ownKey())) {
@@ -63,7 +65,7 @@ function hostOf(server: Server): string {
 }
 
 function argumentsOf({ server, user, key }: Login, options: readonly string[]): string[] {
-  // Another member of the project can set the name, and a ProxyCommand gives it to a shell.
+  // Another member of the project can set the name, and a ProxyCommand gives the name to a shell.
   if (!/^\w[\w.@-]*$/.test(user))
     throw new Failure('invalid', 'bad-user', `${user} is not a user name. Give one with --user`);
   const hasOwn = server.key_name?.startsWith('pileus-') && fs.existsSync(ownKey());
@@ -87,7 +89,10 @@ async function mayConnect(login: Login): Promise<boolean> {
   return attempt.status === 'fulfilled';
 }
 
-/** A booting guest may still replace its host key, so a probe records none, and offers nothing. */
+/**
+ * A booting guest may still replace its host key, so a probe records no host key, and offers no
+ * credentials.
+ */
 const probeOptions = [
   ...['BatchMode=yes', 'StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null'],
   ...['ControlPath=none', 'ForwardAgent=no', 'ForwardX11=no', 'ClearAllForwardings=yes'],

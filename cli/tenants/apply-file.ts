@@ -1,10 +1,10 @@
 /**
- * `pileus apply`. It keeps no state, so a run that was interrupted is completed by the next.
+ * `pileus apply`. The command keeps no state, so an interrupted run is completed by the next run.
  *
  * 1. Read the file, and name its mistakes.
  * 2. Read the cloud, compare, and name what the cloud could not do.
- * 3. Show the changes, and have those confirmed that need it.
- * 4. Make them, in the order of `plan/order.ts`: access narrows before it widens.
+ * 3. Show the changes, and ask for confirmation of the changes that need it.
+ * 4. Make the changes, in the order of `plan/order.ts`: access narrows before it widens.
  */
 import { Failure, isFailure } from '#common/failure';
 import { parseCode } from '../commands/buckets/erasure.ts';

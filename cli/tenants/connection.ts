@@ -14,7 +14,7 @@ export interface Connection {
   readonly call: Call;
   /** The data folder or the address. */
   readonly place: string;
-  /** The user who is logged in, if it is of the default domain. */
+  /** The user who is logged in, if that user is in the default domain. */
   readonly user?: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** `pileus export`: the file that describes a cloud. It has no secret. */
+/** `pileus export`: the file that describes a cloud. The file has no secrets. */
 import type { Call } from './connection.ts';
 import type { Bucket } from './file/declarations.ts';
 import { renderTenants } from './file/tenants-file.ts';
@@ -41,7 +41,7 @@ function omitImpliedAccess(bucket: Bucket, { newBlocks }: Cloud): void {
   if (bucket.public === 'per-object' && !bucket.website) bucket.public = undefined;
 }
 
-/** The file cannot disable a project, and must not open what that keeps closed. */
+/** The file cannot disable a project, and must not open what a disabled project keeps closed. */
 function omitOpening(bucket: Bucket, name: string): void {
   if (bucket.public !== 'off') Object.assign(bucket, { public: undefined, website: undefined });
   const { isPublic, isByAddress } = strangersIn(bucket.policy, name);

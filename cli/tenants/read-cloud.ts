@@ -51,7 +51,7 @@ const usersPageMax = 1_000;
 export const secretOf = ({ secretEnv, secretFile }: Key) => (secretEnv ?? secretFile)?.reveal();
 export const passwordOf = (user: User) => (user.passwordEnv ?? user.passwordFile)?.reveal();
 
-/** The secrets of `wanted` are compared by the cloud, which gives out none. */
+/** The secrets of `wanted` are compared by the cloud, which reveals no secret. */
 export async function readCloud(call: Call, wanted: Tenants = {}): Promise<Cloud> {
   const cloud = await readProjects(call);
   const summaries = await listUsers(call, [...cloud.projects.keys()]);
@@ -178,7 +178,7 @@ async function readUser(
   for (const one of matches.password ? [wanted, ...ofKeys] : ofKeys) cloud.matching.add(one);
   for (const one of summary.iam?.policies ?? []) if (!Object.hasOwn(policies, one)) note(one);
   const ofRoles = new Map<string, TenantRole>();
-  // Each of the roles includes those after it.
+  // Each of the roles includes the roles after it.
   for (const role of tenantRoles.toReversed())
     for (const { name } of held.filter((one) => one.role === role))
       if (cloud.projects.has(name)) ofRoles.set(name, role);
@@ -201,7 +201,7 @@ async function readUser(
 
 interface BucketOwner {
   readonly project: string;
-  /** Of all users, by ID. */
+  /** The names of all users, by ID. */
   readonly names: ReadonlyMap<string, string>;
   /** The project's own IAM users, whose grants are their policies. */
   readonly iam: readonly UserSummary[];

@@ -39,7 +39,7 @@ export function createDiskImage({ file, mountPoint }: DiskImage, mebibytes: numb
   run('mkfs.ext4', '-q', '-m', '0', file);
 }
 
-/** Checks and mounts, as at boot. The file system turns read-only after an error. */
+/** Checks and mounts, as at boot. The file system becomes read-only after an error. */
 export function mountDisk({ file, mountPoint }: DiskImage): void {
   if (isMounted(mountPoint)) return;
   const checked = tryToolSync(['e2fsck', '-p', file], { timeoutMs: Infinity });
@@ -65,8 +65,9 @@ export async function unmountDisk({ file, mountPoint }: DiskImage): Promise<void
 }
 
 /**
- * Every mount namespace that began since the mount has a copy of it, which keeps the file system
- * and its caches alive. Removing the mount point detaches these copies (mount_namespaces(7)).
+ * Every mount namespace that began since the mount has a copy of the mount, which keeps the file
+ * system and its caches alive. Removing the mount point detaches these copies
+ * (mount_namespaces(7)).
  */
 function detachCopies(mountPoint: string): void {
   if (fs.readdirSync(mountPoint).length > 0) return;

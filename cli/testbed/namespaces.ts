@@ -22,7 +22,7 @@ export const addressAt = ({ network }: SimulatedNetwork, octet: number): string 
 export function claimNetwork(tag: string): SimulatedNetwork {
   const taken = run(['-o', '-4', 'addr', 'show']).stdout;
   const bridge = bridgeOf({ tag, network: '' });
-  // Without a fixed MAC address, a bridge changes it when a port is removed.
+  // Without a fixed MAC address, a bridge changes its address when a port is removed.
   ip('link', 'add', bridge, 'address', '02:70:63:00:00:01', 'type', 'bridge');
   for (let third = 0; third < 256; third++) {
     if (taken.includes(` 10.213.${third}.`)) continue;

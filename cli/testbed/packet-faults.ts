@@ -1,6 +1,7 @@
 /**
  * Drops and delays the IP packets of one simulated machine. ARP passes, as with a bad firewall.
- * Each function replaces what it set before, and the machine loses both when it is powered off.
+ * Each function replaces what it set before, and the machine loses both kinds of fault when it is
+ * powered off.
  */
 import { Failure, pollUntil, systemClock } from '#common';
 import { hasPrograms, installAdvice } from '#common/system/distribution';
@@ -47,7 +48,7 @@ export async function dropPackets(
 }
 
 /**
- * Queues the packets from these sources at the bridge's end of the machine's cable. Those of any
+ * Queues the packets from these sources at the bridge's end of the machine's cable. Packets of any
  * other source that were queued before are delivered now, in order.
  */
 export async function holdPackets(

@@ -41,7 +41,7 @@ export function makeRegions(network: SimulatedNetwork, regions: number, roundTri
 function startFilter(taps: readonly string[], delayMs: number): void {
   const cwd = fs.mkdtempSync(join(tmpdir(), 'pileus-link-'));
   try {
-    // The option cannot hold a URL because of its colon, but it can name a file that does.
+    // The option cannot hold a URL because of its colon, but it can name a file that holds the URL.
     for (const tap of taps) fs.writeFileSync(join(cwd, tap), `tap://${tap}\n`);
     const options = ['--vde-plug', taps.join(':'), '--delay', String(delayMs), '--daemon'];
     // The daemon must not inherit the pipes, whose end `runToolSync` waits for.

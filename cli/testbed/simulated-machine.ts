@@ -16,10 +16,10 @@ export interface MachinePlan {
   readonly name: string;
   readonly folder: string;
   readonly network: SimulatedNetwork;
-  /** The last octet of its address. */
+  /** The last octet of the machine's address. */
   readonly place: number;
   readonly bridge: string;
-  /** Otherwise it runs until `powerOff`. */
+  /** Otherwise the machine runs until `powerOff`. */
   readonly endsWithThisProcess?: boolean;
 }
 
@@ -32,7 +32,7 @@ const boot = `hostname "$0"
 export class SimulatedMachine {
   readonly name: string;
   readonly address: string;
-  /** The bridge's end of its network cable. */
+  /** The bridge's end of the machine's network cable. */
   readonly cable: string;
   private readonly plan: MachinePlan;
   private readonly pidFile: string;
@@ -49,7 +49,7 @@ export class SimulatedMachine {
     return findProcess(this.pidFile) !== undefined;
   }
 
-  /** The arguments of `nsenter` that run a command on it. */
+  /** The arguments of `nsenter` that run a command on the machine. */
   get enter(): string[] {
     const pid = findProcess(this.pidFile);
     if (pid !== undefined)
@@ -118,7 +118,7 @@ export class SimulatedMachine {
     fs.rmSync(this.pidFile, { force: true });
   }
 
-  /** Kills its processes. The machine still answers ARP, and refuses connections. */
+  /** Kills the machine's processes. The machine still answers ARP, and refuses connections. */
   async kill(): Promise<void> {
     this.signal('SIGSTOP');
     const polling = { clock: systemClock, everyMs: 20, limitMs: Infinity };

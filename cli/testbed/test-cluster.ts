@@ -218,7 +218,7 @@ export async function stopMachine(folder: string, machine: Machine): Promise<voi
   const data = dataOf(folder, machine);
   const pid = findRunningPid(data);
   if (pid === undefined) return;
-  // It unlocks its folder shortly before it exits, and its disks may be unmounted next.
+  // The process unlocks its folder shortly before it exits, and its disks may be unmounted next.
   await stopProcess(pid, { clock: systemClock, graceMs: stopMsMax, killMs: Infinity });
 }
 

@@ -15,11 +15,14 @@ export interface AdmissionBounds {
 export const tenantOf = ({ userId, projectId }: Pick<Caller, 'userId' | 'projectId'>): string =>
   projectId ?? `user ${userId}`;
 
-/** Of all large bodies that are being read or handled. Parsed, they take several times as much. */
+/**
+ * The total size of all large bodies that are being read or handled. Parsed, they take several
+ * times as much.
+ */
 const bodiesBytesMax = 24 * 2 ** 20;
 
 export class Admission {
-  /** By bytes. Each waiting request has some of its body in the kernel's buffers. */
+  /** The gate counts bytes. Each waiting request has some of its body in the kernel's buffers. */
   readonly bodies = new FairGate({
     name: 'api-bodies',
     inFlightMax: bodiesBytesMax,

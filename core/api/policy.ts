@@ -86,7 +86,7 @@ function tokensOf(text: string): string[] {
       tokens.push('(');
       rest = rest.slice(1);
     }
-    // Only trailing parentheses close a group; the one in `%(path)s` does not.
+    // Only trailing parentheses close a group; the parenthesis in `%(path)s` does not.
     const closing = /\)*$/.exec(rest)?.[0].length ?? 0;
     const core = rest.slice(0, rest.length - closing);
     if (core !== '') tokens.push(core);

@@ -77,7 +77,7 @@ export interface ApiServerParts extends AuditParts {
   readonly bounds: PipelineBounds;
   /** The origin of links; defaults to the scheme and host of the request. */
   readonly publicOrigin: string | undefined;
-  /** Without it, `Idempotency-Key` is ignored. */
+  /** If absent, `Idempotency-Key` is ignored. */
   readonly creations: Creations | undefined;
   readonly ask: InProcessCall;
 }
@@ -147,7 +147,7 @@ export class RequestPipeline<C extends Caller> {
     });
   }
 
-  /** fastify parses a body before the handler runs, so a large one is admitted first. */
+  /** fastify parses a body before the handler runs, so a large body is admitted first. */
   private async admitBody(request: FastifyRequest, reply: FastifyReply, bytesMax: number) {
     const { 'content-length': length = 0, 'transfer-encoding': coding } = request.headers;
     const bytes = coding === undefined ? Number(length) : bytesMax;
@@ -242,7 +242,10 @@ export class RequestPipeline<C extends Caller> {
     }
   }
 
-  /** In-process calls skip admission: their request was admitted, or their operation has a slot. */
+  /**
+   * In-process calls skip admission: the calling request was admitted, or their operation has a
+   * slot.
+   */
   private async admit(route: Route<C>, tenant: string): Promise<(() => void) | undefined> {
     if (isInProcessCall() && !route.streams) return undefined;
     return await this.parts.admission.enter(tenant, this.service.name, route.queue);
@@ -401,7 +404,7 @@ export class RequestPipeline<C extends Caller> {
       return;
     }
     const rendered = renderFailure(this.service.dialect, translated(error, this.service.dialect));
-    // A 501 is not logged: it is no fault, and any client can cause it repeatedly.
+    // A 501 is not logged: it is not a fault of the server, and any client can cause it repeatedly.
     if (rendered.status >= 500 && rendered.status !== 501 && !isFailure(error, 'closed'))
       this.parts.log.error(
         { err: error, service: this.service.name, requestId: request.id, path: pathOf(request) },

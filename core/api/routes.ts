@@ -66,14 +66,16 @@ export interface RouteDeclaration<C extends Caller, S extends BodyDeclaration> {
   readonly method: Method;
   /** Such as `/v3/users/:user_id`. Name a secret parameter `:token` to keep it out of logs. */
   readonly path: string;
-  /** A policy rule; `public` needs no token, and `any-token` any valid one. */
+  /** A policy rule; `public` needs no token, and `any-token` any valid token. */
   readonly policy: string;
   readonly body?: S;
   /** Another declaration of the same path may serve the other microversions. */
   readonly versions?: VersionRange;
   /** Marks a read-only route that is not a GET, so that it is not audited. */
   readonly isQuestion?: boolean;
-  /** Takes data at a high rate, so its audit records are brief, and are not waited for. */
+  /**
+   * The route takes data at a high rate, so its audit records are brief, and are not waited for.
+   */
   readonly isFrequent?: boolean;
   /** The handler has its own fair queue, as logins do, and takes no admission slot. */
   readonly hasOwnQueue?: boolean;

@@ -4,13 +4,13 @@ import type { TSchema } from 'typebox';
 import { patternInWords } from './pattern-words.ts';
 
 const options = { strict: true, allowUnionTypes: true, allErrors: false, discriminator: false };
-/** Created at first use, which a start does not reach. */
+/** Created at first use, so that it does not delay the start. */
 let ajv: Ajv | undefined;
 
 /** A validation error as a message, and in parts for services with their own wording. */
 export interface BodyProblem {
   readonly detail: string;
-  /** A JSON pointer, which ends in the property if that is missing or unexpected. */
+  /** A JSON pointer, which ends in the property if the property is missing or unexpected. */
   readonly at: string;
   /** The keyword that failed, and its limit or type if it has one. */
   readonly keyword: string;
@@ -46,7 +46,7 @@ export function bodyCheckOf(schema: TSchema): BodyCheck {
     return {
       detail: wordingOf(first, body),
       at: property === undefined ? instancePath : `${instancePath}/${escaped(String(property))}`,
-      // To a user, a blank text is an empty one.
+      // To a user, a blank text is an empty text.
       keyword: keyword === 'pattern' && params.pattern === '\\S' ? 'blank' : keyword,
       wanted: typeof expected === 'number' || typeof expected === 'string' ? expected : undefined,
     };

@@ -87,7 +87,7 @@ export interface ApiServerOptions {
   /** The name of a resource, for its audit records. */
   readonly findName?: ApiServerParts['findName'];
   readonly policies?: Readonly<Record<string, PolicyRules>>;
-  /** Without it, `Idempotency-Key` is ignored. */
+  /** If absent, `Idempotency-Key` is ignored. */
   readonly creations?: Creations;
 }
 

@@ -1,6 +1,7 @@
 /**
  * Types that one service provides and another uses. Services may not import each other, so
- * `server/` connects them. An interface of which the user needs only a part stays with the user.
+ * `server/` connects them. An interface of which the consuming service needs only a part is
+ * declared in that service.
  */
 import type { AnyTransaction } from '#core/state';
 
@@ -38,7 +39,9 @@ export interface SourceObject {
   /** The object must still have this ETag when it is read. */
   readonly etag: string;
   readonly sizeBytes: number;
-  /** Access to a manifest's segments was checked too, so a plain object must not become one. */
+  /**
+   * Access to a manifest's segments was checked too, so a plain object must not become a manifest.
+   */
   readonly isManifest?: boolean | undefined;
   /** A manifest must still lead to the segments that were checked. */
   readonly segmentsDigest?: string;
@@ -71,7 +74,9 @@ export interface VolumeKeySpec extends KeyOwner {
 
 /** The keys of encrypted volumes, which are secrets of the key manager. */
 export interface VolumeKeys {
-  /** Creates the key unless it exists. Fails with `denied` if it belongs to another project. */
+  /**
+   * Creates the key unless it exists. Fails with `denied` if the key belongs to another project.
+   */
   ensure(spec: VolumeKeySpec): Promise<void>;
   /** Registers a consumer, and copies the key to the object store. Ignores an unknown key. */
   hold(id: string, holder: KeyHolder): Promise<void>;
@@ -112,7 +117,7 @@ export type ReimageSource =
 
 export interface ReimageOptions {
   readonly signal: AbortSignal;
-  /** Runs in the transaction that begins the operation, and may refuse it. */
+  /** Runs in the transaction that begins the operation, and may refuse the operation. */
   check(transaction: AnyTransaction): Promise<void>;
 }
 

@@ -47,7 +47,10 @@ export class ServiceRouters {
     this.mounts.sort((one, other) => other.prefix.length - one.prefix.length);
   }
 
-  /** The instance that listens. It passes on the requests for which it has no route itself. */
+  /**
+   * The instance that listens. This instance passes on the requests for which it has no route
+   * itself.
+   */
   createFront(serverFactory: FastifyServerFactory): FastifyInstance {
     const app = this.create({ serverFactory });
     app.addHook('onRequest', async (request, reply) => {
@@ -80,7 +83,7 @@ export class ServiceRouters {
       ...listener,
       schemaController: withoutSchemas,
       bodyLimit: bounds.bodyBytesMax,
-      // Streams have no deadline, so `limitBodyTime` applies one to other bodies.
+      // Streams have no deadline, so `limitBodyTime` applies a deadline to other bodies.
       requestTimeout: 0,
       // A router is built only once, so a paused process must not make that fail.
       pluginTimeout: 0,

@@ -8,7 +8,7 @@ export interface UnavailableService {
   readonly message: string;
   /** Shown to all other clients. */
   readonly publicMessage: string;
-  /** Its section names in the operator's policy file. */
+  /** The service's section names in the operator's policy file. */
   readonly policies: readonly string[];
   readonly versions?: readonly object[];
 }

@@ -149,7 +149,8 @@ async function search(parts: SearchParts, request: Request) {
       try {
         return [kind, await find()] as const;
       } catch (error) {
-        // A failed service does not hide the others' results; a forbidden one yields none.
+        // A failed service does not hide the others' results; a forbidden service yields no
+        // results.
         if (!isFailure(error) || error.kind === 'bug') throw error;
         if (error.kind !== 'denied' && error.kind !== 'missing') failed.push(kind);
         return [kind, []] as const;

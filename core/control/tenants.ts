@@ -13,7 +13,7 @@ const reads = [
   'share-list',
 ] as const satisfies readonly CallName[];
 
-/** None deletes a bucket or a volume. */
+/** None of these calls deletes a bucket or a volume. */
 const changes = [
   ...['tenant-project-create', 'tenant-policy-set', 'tenant-grant-set', 'tenant-user-create'],
   ...['tenant-user-policy-set', 'tenant-role-set', 'tenant-key-set', 'quota-set'],
@@ -25,7 +25,9 @@ const changes = [
 
 export type TenantCallName = (typeof reads)[number] | (typeof changes)[number];
 
-/** They would read a file of the server, or data that the caller's token need not open. */
+/**
+ * These arguments would read a file of the server, or data that the caller's token need not open.
+ */
 const localArguments = ['file', 'object', 'image'];
 
 export const tenantRoutes = (call: OperatorCall): Route<Caller>[] => [

@@ -58,8 +58,8 @@ function newest(path: string): number {
 }
 
 /**
- * Makes every lazy chunk import the entry point, so that esbuild does not split that into many
- * shared chunks. Translations are exempt, because the entry point awaits them.
+ * Makes every lazy chunk import the entry point, so that esbuild does not split the entry point
+ * into many shared chunks. Translations are exempt, because the entry point awaits them.
  */
 const together: Plugin = {
   name: 'together',

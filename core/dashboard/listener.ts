@@ -76,7 +76,10 @@ export interface DashboardParts {
 const ownHeader = 'x-pileus-dashboard';
 /** Requests a 4xx as a 200 with the status in this header, to keep the browser's log clean. */
 const refusalHeader = 'x-pileus-refusal';
-/** Not passed on. Browsers add `Cache-Control` themselves, and an upload would store it. */
+/**
+ * These headers are not passed on. Browsers add `Cache-Control` themselves, and an upload would
+ * store it.
+ */
 const ownNames = new Set([
   ...['cache-control', 'cookie', 'origin', 'referer', 'x-auth-token'],
   ...[ownHeader, refusalHeader, keyHeader],
@@ -361,7 +364,8 @@ class DashboardRoutes {
 
 /**
  * API responses may be tenant content, and must never run as a page. The policy is added last,
- * since a service's own would replace one that was set before. Browsers enforce both.
+ * since a service's own policy would replace a policy that was set before. Browsers enforce both
+ * policies.
  */
 function rewriteHead(
   response: Response,

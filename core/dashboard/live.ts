@@ -40,7 +40,7 @@ const checkMs = 20_000;
 
 export class LiveUpdates {
   private readonly parts: LiveUpdatesParts;
-  /** Loaded for the first page. */
+  /** Loaded when the first page connects. */
   private websockets: WebSocketServer | undefined;
   private readonly pages = new Set<Page>();
   private readonly shares = new UserShares(limits);

@@ -1,6 +1,6 @@
 /**
- * The addresses that the dashboard shows. In a container or behind a tunnel, only the one that the
- * browser has used is known to work, so links to objects are then served there.
+ * The addresses that the dashboard shows. In a container or behind a tunnel, only the address that
+ * the browser has used is known to work, so links to objects are then served there.
  */
 import type { IncomingMessage } from 'node:http';
 import { Failure } from '#common';
@@ -23,7 +23,7 @@ export function publishedAt({ s3, dashboard, isStated }: ListenerAddresses, orig
   if (seen === null || !(isMapped || dashboard.isWildcard)) return { s3 };
   const endpoint = new URL(s3.endpoint);
   endpoint.hostname = seen.hostname;
-  // Compose files publish the two on adjacent ports, as 9000 and 9001.
+  // Compose files publish S3 and the dashboard on adjacent ports, as 9000 and 9001.
   if (isMapped && seen.port !== '') endpoint.port = String(Number(seen.port) - 1);
   return {
     s3: isStated.s3 ? s3 : { ...s3, endpoint: endpoint.origin, isGuessed: isMapped },
@@ -31,7 +31,7 @@ export function publishedAt({ s3, dashboard, isStated }: ListenerAddresses, orig
   };
 }
 
-/** A stored script must not count as one of the dashboard's own. */
+/** A stored script must not count as a script of the dashboard. */
 const codeDestinations = /script|style|worker|worklet/;
 
 /** The Swift path of a link. Only its signature or a public bucket authorizes the request. */

@@ -48,7 +48,7 @@ function parseEntry(text: string): LogEntry | undefined {
   try {
     line = JSON.parse(text);
   } catch {
-    // The tail begins within a line, and a crash may have cut others short.
+    // The tail begins within a line, and a crash may have cut other lines short.
     return undefined;
   }
   if (!Value.Check(Line, line)) return undefined;

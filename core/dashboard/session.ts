@@ -2,8 +2,8 @@
  * Dashboard sessions. The token is stored encrypted in an HttpOnly cookie, and nothing is stored on
  * the server, so any API node can serve a session, also after a restart.
  *
- * Cookies ignore ports, so a tenant's site on the same host can set one. A session is therefore
- * bound to a key from the storage of the dashboard's origin, which each request carries.
+ * Cookies ignore ports, so a tenant's site on the same host can set a cookie. A session is
+ * therefore bound to a key from the storage of the dashboard's origin, which each request carries.
  */
 
 import { createHash } from 'node:crypto';
@@ -14,7 +14,7 @@ import { AtRestCipher } from '#core/identity/follower';
 
 export interface Session {
   readonly token: string;
-  /** Absent or empty if the login had none, as that of a script. */
+  /** Absent or empty if the login had no key, like the login of a script. */
   readonly key?: string;
   /** The last user activity, in ms since 1970. */
   readonly activeAtMs: number;
@@ -86,7 +86,10 @@ export class SessionCookies {
 
 type Opening = Pick<CookieOptions, 'sealer' | 'clock' | 'idleMs'>;
 
-/** Every node has the master key, and can decrypt every cookie. A replacement ends all sessions. */
+/**
+ * Every node has the master key, and can decrypt every cookie. A replacement of the key ends all
+ * sessions.
+ */
 export function sessionCipher(secret: MasterSecret, random: Random): CookieOptions['sealer'] {
   const cipher = () => {
     const key = createHash('sha256').update('pileus dashboard sessions').update(chainOf(secret)[0]);

@@ -33,7 +33,9 @@ const read = (path: string): SignOns =>
       'provider names, each with title, issuer, clientId, identityProvider and optionally clientSecret, scope and protocol',
   }) ?? {};
 
-/** Reloads the file when it changes. An invalid file fails a start; later it is only logged. */
+/**
+ * Reloads the file when it changes. An invalid file fails a start; later the error is only logged.
+ */
 export function followSignOns(path: string, log: Logger): () => SignOns {
   // Unlike mtime, ctime also covers a change of permissions.
   const changedMs = () => fs.statSync(path, { throwIfNoEntry: false })?.ctimeMs;

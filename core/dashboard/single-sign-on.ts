@@ -41,7 +41,7 @@ const lastsMs = 600_000;
 export interface SignOnResult {
   readonly signOn: SignOn;
   readonly bearer: string;
-  /** Of the page that began the sign-on. */
+  /** The session key of the page that began the sign-on. */
   readonly sessionKey: string;
 }
 
@@ -116,7 +116,7 @@ export class SingleSignOn {
         'foreign-sign-on',
         'This sign-on was not started in this browser, or has expired. Log in again',
       );
-    // RFC 9207: one provider's code must not be sent to another.
+    // RFC 9207: one provider's code must not be sent to another provider.
     if ((query.get('iss') ?? signOn.issuer) !== signOn.issuer)
       throw unusable('the response names another issuer');
     if (code === null)

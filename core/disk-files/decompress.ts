@@ -67,7 +67,10 @@ async function* gunzipped(packed: Readable): AsyncGenerator<Buffer> {
 const gzipFirstByte = 0x1f;
 const trailerBytesMax = 64 * 1024;
 
-/** Publishers append metadata or a signature, which gzip ignores. More may be a damaged member. */
+/**
+ * Publishers append metadata or a signature, which gzip ignores. A longer trailer may be a damaged
+ * member.
+ */
 async function skipTrailer(seenBytes: number, next: () => Promise<Buffer | undefined>) {
   for (let bytes = seenBytes; bytes <= trailerBytesMax;) {
     const chunk = await next();

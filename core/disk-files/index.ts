@@ -3,7 +3,8 @@
  * service's inspector and converter, but not its database.
  *
  *  1. The first and last bytes decide whether the source is raw, and can be used as it is.
- *  2. Any other is unpacked into a scratch file, so that it cannot change after its inspection.
+ *  2. Any other source is unpacked into a scratch file, so that it cannot change after its
+ *     inspection.
  *  3. That file is inspected, and then converted.
  */
 import { createReadStream } from 'node:fs';
@@ -38,8 +39,8 @@ export interface DiskImport {
 }
 
 /**
- * `raw`, or a name for messages. A guest uses an ISO or LUKS file as it is, so those are raw.
- * Fails `invalid` for a raw disk that is truncated.
+ * `raw`, or a name for messages. A guest uses an ISO or LUKS file as it is, so such files count as
+ * raw. Fails `invalid` for a raw disk that is truncated.
  */
 export async function detectFormat(content: StoredContent): Promise<string> {
   const head = await readRange(content, 0, headBytes);

@@ -125,7 +125,7 @@ export async function convertFile(
   return readSparse(await runLimited(file, settings, { options, outBytes: diskBytes }), diskBytes);
 }
 
-/** QEMU reads zeros beyond the end of a file, so every extent must lie within it. */
+/** QEMU reads zeros beyond the end of a file, so every extent must lie within the file. */
 async function refuseTruncated(file: FileConversion, settings: ConverterSettings, name: string) {
   const { source, format } = file;
   await using input = await open(source);
@@ -168,7 +168,10 @@ interface Extent {
   readonly zero: boolean;
 }
 
-/** Node cannot seek to holes, so `qemu-img` lists them. With `-f raw` it parses nothing. */
+/**
+ * Node cannot seek to holes, so `qemu-img` lists the holes. With `-f raw`, `qemu-img` parses
+ * nothing.
+ */
 export async function* readSparse(path: string, sizeBytes: number): SparseBytes {
   for (let at = 0; at < sizeBytes; at += mapWindowBytes) {
     const window = [
@@ -189,7 +192,7 @@ export async function* readSparse(path: string, sizeBytes: number): SparseBytes 
 interface Way {
   /** The default is `convert`. `map` prints into the output file. */
   readonly command?: 'map';
-  /** They end with the input. */
+  /** The options end with the input file. */
   readonly options: readonly string[];
   /** The size of the output file, if it is known in advance. */
   readonly outBytes?: number;
@@ -208,7 +211,8 @@ export async function writeFile(
       signal?.throwIfAborted();
       if (at + lengthOfRun(chunk) > bytesMax)
         throw refused(`its file is larger than ${bytesMax} bytes. Use the raw format`);
-      // Zeros are left as holes. A write that fills the disk is short, and only the next one fails.
+      // Zeros are left as holes. A write that fills the disk is short, and only the next write
+      // fails.
       if (typeof chunk !== 'number' && !isZero(chunk))
         for (let done = 0; done < chunk.length;)
           done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
@@ -243,7 +247,7 @@ async function run({ source, target, conversion, settings, way, limited }: Run):
   try {
     output = await open(target, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC, 0o600);
     await output.truncate(way.outBytes ?? 0);
-    // The child reopens them through `/dev/fd`, as the unprivileged user.
+    // The child reopens the files through `/dev/fd`, as the unprivileged user.
     if (root) for (const file of [input, output]) await file.chown(nobodyId, nobodyId);
     const isMap = way.command === 'map';
     const words = isMap ? ['map', ...way.options] : ['convert', ...way.options, '/dev/fd/4'];
@@ -264,7 +268,7 @@ async function run({ source, target, conversion, settings, way, limited }: Run):
   }
 }
 
-/** Wraps the command in tools that drop its privileges. Each one execs the next. */
+/** Wraps the command in tools that drop its privileges. Each tool execs the next. */
 export async function jailed(
   settings: ConverterSettings,
   command: readonly string[],

@@ -117,7 +117,7 @@ export class Accounts {
     return pair;
   }
 
-  /** The new key has the old one's owner, or the named one if the old key was deleted. */
+  /** The new key has the old key's owner, or the named owner if the old key was deleted. */
   async replaceS3Key(
     project: string,
     userName: string,

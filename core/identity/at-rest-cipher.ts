@@ -24,7 +24,7 @@ export async function ensureEncryptionKey(
   random: Random,
 ): Promise<Buffer> {
   if (await disk.exists(path)) {
-    // The process that wrote it may have been killed before syncing the directory.
+    // The process that wrote the file may have been killed before syncing the directory.
     await disk.syncDirectory(dirname(path));
     return readEncryptionKey(disk, path);
   }

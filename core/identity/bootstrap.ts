@@ -40,7 +40,7 @@ const AdminFile = Type.Object({
   secretKey: Text,
   /** The SHA-256 of each password and secret key that a member's environment has set. */
   applied: Type.Optional(Type.Array(Text)),
-  /** And of each that a removed member knew. */
+  /** The SHA-256 of each password and secret key that a removed member knew. */
   exposed: Type.Optional(Type.Array(Text)),
 });
 export type AdminCredentials = Readonly<Omit<Static<typeof AdminFile>, 'format' | 'version'>>;
@@ -71,7 +71,7 @@ export async function ensureAdminCredentials(
   chosen: Partial<AdminCredentials> = {},
 ): Promise<AdminCredentials> {
   if (await disk.exists(path)) {
-    // The process that wrote it may have been killed before syncing the directory.
+    // The process that wrote the file may have been killed before syncing the directory.
     await disk.syncDirectory(dirname(path));
     return parseAdmin(await readWhole(disk, path, 65_536), path);
   }
@@ -121,8 +121,8 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
 }
 
 /**
- * Initializes an empty database and returns true; never changes an initialized one. `former` are
- * the projects of a lost database, which keep their IDs and get the new administrator.
+ * Initializes an empty database and returns true; never changes an initialized database. `former`
+ * are the projects of a lost database, which keep their IDs and get the new administrator.
  */
 export async function bootstrap(
   core: IdentityCore,
@@ -208,7 +208,9 @@ async function fill(
   await insertKeyPair(core, transaction, { userId: user.id, projectId: adminProjectId }, admin);
 }
 
-/** Returns their IDs by name. The records may be of different times, so names can repeat. */
+/**
+ * Returns the projects' IDs by name. The records may be of different times, so names can repeat.
+ */
 async function insertFormer(
   core: IdentityCore,
   transaction: Tx,
@@ -225,7 +227,7 @@ async function insertFormer(
   return ids;
 }
 
-/** Updates the endpoints of the built-in services. Those that operators registered are kept. */
+/** Updates the endpoints of the built-in services. Endpoints that operators registered are kept. */
 export async function publishCatalog(
   core: IdentityCore,
   entries: readonly CatalogEntry[],

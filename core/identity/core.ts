@@ -95,7 +95,10 @@ export class IdentityCore {
   readonly notify: (transaction: Tx, event: IdentityEvent) => Promise<void>;
   readonly formerNames = new FormerNames();
   readonly state: State;
-  /** Whose request is running. The home region checks and records it with each change. */
+  /**
+   * The caller of the running request. The home region checks and records the caller with each
+   * change.
+   */
   readonly caller = new AsyncLocalStorage<AuthorizationSnapshot | undefined>();
   /** Set in a joined region, where the home region commits each change. */
   replicate: IdentityCore['commit'] | undefined;

@@ -4,7 +4,10 @@ import { authorizationSnapshotOf } from './authorization-snapshot.ts';
 import { credentialsOf } from './caller.ts';
 import type { Identity } from './identity.ts';
 
-/** Access rules are matched against the service type; without one, tokens with rules fail. */
+/**
+ * Access rules are matched against the service type; without a service type, tokens with rules
+ * fail.
+ */
 export const authenticatorFor =
   (identity: Pick<Identity, 'validateToken'>, service?: string) =>
   async (token: string, line?: RequestLine) => {

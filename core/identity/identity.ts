@@ -61,12 +61,15 @@ export interface Identity {
   readonly source: IdentitySource;
   readonly operator: OperatorIdentity;
   readonly secondFactors: SecondFactors;
-  /** For the operator, who could reset the factor anyway. Undefined without one. */
+  /**
+   * For the operator, who could reset the factor anyway. Undefined if the user has no second
+   * factor.
+   */
   tokenPastSecondFactor(userId: string): Promise<string | undefined>;
   readonly credentials: HeldCredentials;
   /** The record of a credential that the token's user creates now. */
   newRecord(token: string): Promise<CredentialRecord>;
-  /** The record that a delegation of release 0.7 stands for. It names only the user. */
+  /** The record that a delegation of release 0.7 stands for. The record names only the user. */
   recordOfDelegation(delegation: string): Promise<CredentialRecord>;
   revocationLog(store: RevocationStore): RevocationLog;
   /** Call at every start. Initializes an empty database (true), and publishes the endpoints. */
@@ -85,13 +88,16 @@ export interface Identity {
   validateToken(token: string, request?: ServiceRequest): Promise<TokenInfo | undefined>;
   /**
    * Returns a delegation: a text without secrets that lets a service act for the token's user
-   * later. It is never stronger than the token, and ends with the login's credential. Another
-   * user's request that keeps any of this user's input must not replace it with a stronger one.
+   * later. A delegation is never stronger than the token, and ends with the login's credential.
+   * Another user's request that keeps any of this user's input must not replace the delegation with
+   * a stronger delegation.
    */
   delegate(token: string): Promise<string>;
   /** An in-process token; undefined once the user, the roles or the credential are gone. */
   tokenOf(delegation: string): Promise<string | undefined>;
-  /** Restricts a delegation to the roles of `bound`; returns the same text if none is removed. */
+  /**
+   * Restricts a delegation to the roles of `bound`; returns the same text if no role is removed.
+   */
   limitDelegation(delegation: string, bound: string): string;
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
@@ -104,7 +110,7 @@ export interface Identity {
   isAdmin(userId: string, projectId: string): Promise<boolean>;
   projectIds(): Promise<string[]>;
   projectSummaries(): Promise<ProjectSummary[]>;
-  /** Whether the project exists, and it and all its ancestors are enabled. */
+  /** Whether the project exists, and the project and all its ancestors are enabled. */
   isProjectOpen(id: string): Promise<boolean>;
   createUser(account: NewAccount): Promise<Account>;
   createS3Key(project: string, userName: string): Promise<KeyPair>;

@@ -9,7 +9,9 @@ import type { Db } from './tables.ts';
 /** A process writes a credential's record at most once in this time. */
 const everyMs = 600_000;
 const notedMax = 1_000;
-/** The records are among those of access keys, which cannot sign with a slash in their name. */
+/**
+ * The records are among the records of access keys, which cannot sign with a slash in their name.
+ */
 const prefix = '/';
 
 export class LoginUses {

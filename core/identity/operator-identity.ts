@@ -45,15 +45,18 @@ export interface UserKey {
 }
 
 export interface NewKey {
-  /** By default a random one. */
+  /** Random by default. */
   readonly accessKey?: string | undefined;
-  /** By default the user's own. */
+  /** By default the user's default project. */
   readonly project?: string | undefined;
   readonly name?: string | undefined;
   readonly expiresAtMs?: number | undefined;
 }
 
-/** What is absent stays. A new key needs a project, and gets a random secret without one. */
+/**
+ * Absent fields keep their values. A new key needs a project, and gets a random secret if none is
+ * given.
+ */
 export interface KeyChange {
   readonly accessKey: string;
   readonly secret?: string | undefined;
@@ -141,7 +144,10 @@ export class OperatorIdentity {
     return rows.map(({ id }) => id);
   }
 
-  /** The user's default project, then those in which it or one of its groups has a role. */
+  /**
+   * The user's default project, then the projects in which the user or one of its groups has a
+   * role.
+   */
   async projectIdsOf(userId: string): Promise<string[]> {
     const home = (await users.get(this.core.db, userId)).default_project_id;
     const assignments = await assignmentsOfUser(this.core.facts, userId);
@@ -156,7 +162,7 @@ export class OperatorIdentity {
     return shown;
   }
 
-  /** Without a role, a password or a key. */
+  /** Creates the user without a role, a password or a key. */
   createUser(name: string, project: string | undefined): Promise<void> {
     return this.core.change(async (transaction) => {
       const home =
@@ -220,7 +226,10 @@ export class OperatorIdentity {
     );
   }
 
-  /** The user's own. A project goes by its ID if it is of another domain, or passes the role on. */
+  /**
+   * The user's own roles. A project is given by its ID if it is of another domain, or passes the
+   * role on.
+   */
   async listRoles(user: string): Promise<UserRoles['projects']> {
     const rows = await this.assignmentsOf([(await this.get('user', user)).id]);
     return rows.map(({ name, role, target_id, domain_id, inherited }) => ({
@@ -308,7 +317,7 @@ export class OperatorIdentity {
     });
   }
 
-  /** Returns whose key it is, or undefined if Keystone does not have it. */
+  /** Returns the key's owner, or undefined if Keystone does not have the key. */
   setKeySuspended(accessKey: string, isSuspended: boolean) {
     return this.core.change(async (transaction) => {
       const row = await findByAccessKey(transaction, accessKey);

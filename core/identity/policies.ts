@@ -1,5 +1,6 @@
 /**
- * Keystone's secure RBAC defaults. As there, `admin` on any project administers the whole cloud.
+ * Keystone's secure RBAC defaults. As in Keystone, `admin` on any project administers the whole
+ * cloud.
  */
 import type { PolicyRules } from '#core/api';
 

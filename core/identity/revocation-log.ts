@@ -42,7 +42,7 @@ const isLogged = (kind: string): kind is Logged => logged.some((one) => one === 
 const purposeOf = (id: string) => `revocation ${id}`;
 
 export class RevocationLog {
-  /** What `replay` has changed, until the recovery's review takes it. */
+  /** What `replay` has changed, until the recovery's review takes the list. */
   readonly replayed: Replayed[] = [];
   private readonly core: IdentityCore;
   private readonly records: RevocationStore;
@@ -71,7 +71,9 @@ export class RevocationLog {
     this.epoch = epoch;
   }
 
-  /** Idempotent. In a joined region only the home replays, and the others follow it. */
+  /**
+   * Idempotent. In a joined region only the home replays, and the other regions follow the home.
+   */
   async replay(): Promise<void> {
     const { core } = this;
     if (!(await core.isHome())) return;
@@ -118,7 +120,10 @@ export class RevocationLog {
 /** One transaction of `replay`. */
 class Replay {
   readonly lines: Replayed[] = [];
-  /** Rows that went only with a deleted user or project, and that return with it. */
+  /**
+   * Rows that were deleted only with a deleted user or project, and that return with that user or
+   * project.
+   */
   readonly kept: [Logged, string][] = [];
   private readonly core: IdentityCore;
   private readonly db: Tx;

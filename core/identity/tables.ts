@@ -42,7 +42,7 @@ export type PasswordRow = {
   hash: string;
   created_at_us: number;
   expires_at_us: number | null;
-  /** 1 if the user set it, rather than an administrator. */
+  /** 1 if the user set the password, rather than an administrator. */
   self_service: number;
 };
 
@@ -74,7 +74,7 @@ export type AssignmentRow = {
   target_type: TargetType;
   target_id: string;
   role_id: string;
-  /** 1 if it applies to the target's descendants instead of the target itself. */
+  /** 1 if the assignment applies to the target's descendants instead of the target itself. */
   inherited: number;
 };
 
@@ -138,7 +138,7 @@ export type TokenKeyRow = {
   /** Private JWK, encrypted. */
   sealed_private_key: string;
   created_at_us: number;
-  /** When it stopped signing; null for the key in use. */
+  /** When the key stopped signing; null for the key in use. */
   retired_at_us: number | null;
 };
 
@@ -293,7 +293,9 @@ export type EpochRow = { id: number; epoch: number };
 /** Written by triggers: the change to `epoch` touched the rows of this kind and key. */
 export type ChangeRow = { kind: string; row_key: string; epoch: number };
 
-/** A name that this region used before it joined others. For a role, `name` is its former ID. */
+/**
+ * A name that this region used before it joined other regions. For a role, `name` is its former ID.
+ */
 export type FormerName = {
   kind: 'region' | 'domain' | 'project' | 'user' | 'group' | 'role';
   name: string;
@@ -311,7 +313,7 @@ export type BranchRow = {
   region: string;
   /** The number of the last change that the local region has. */
   seq: number;
-  /** 1 if it began with `pileus backup restore`. */
+  /** 1 if the branch began with `pileus backup restore`. */
   is_restore: number;
   /** A `DiscardReport` as JSON. */
   report: string | null;

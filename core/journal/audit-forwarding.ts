@@ -1,6 +1,6 @@
 /**
- * Passes the audit log to the queue of each target that gets it. A target's cursor moves only after
- * the queue has stored the records, so a crash repeats some and loses none.
+ * Passes the audit log to the queue of each target that subscribes to it. A target's cursor moves
+ * only after the queue has stored the records, so a crash repeats some records and loses none.
  */
 import { type Clock, type Logger, startJob, type WakeableJob } from '#common';
 import type { IdentifiedRecord } from '#common/audit/outbox-row';
@@ -20,7 +20,7 @@ export interface ForwardingOptions {
   readonly clock: Clock;
   readonly log: Logger;
   targets(): Promise<readonly AuditTarget[]>;
-  /** Returns how many of the first records are stored. The others wait in the log. */
+  /** Returns how many of the first records are stored. The other records wait in the log. */
   enqueue(target: string, records: readonly IdentifiedRecord[]): Promise<number>;
 }
 

@@ -18,7 +18,10 @@ const pageRows = 50;
 const removalsInFlightMax = 16;
 /** How much older than a pass a row's name may be: its write takes time, and clocks differ. */
 const slackUs = 600_000_000;
-/** Only a full pass reads the tombstones of the week. It finds the rows that were later still. */
+/**
+ * Only a full pass reads the tombstones of the week. That pass finds the rows that arrived even
+ * later.
+ */
 const fullPassEveryMs = 3_600_000;
 
 export class AuditIntake {
@@ -32,7 +35,7 @@ export class AuditIntake {
     this.options = options;
   }
 
-  /** Resolves after a pass that began after the call. Callers that wait share one. */
+  /** Resolves after a pass that began after the call. Callers that wait share one pass. */
   take(signal?: AbortSignal): Promise<void> {
     const pass = () => {
       this.next = undefined;

@@ -1,6 +1,6 @@
 /**
  * The order in which audit records arrive, which their times do not give: a record of the outbox
- * can arrive hours after later ones.
+ * can arrive hours after later records.
  *
  * Invariant: no record appears before a cursor that a reader holds, because a writer takes its
  * numbers under a lock that lasts until it commits.
@@ -12,7 +12,7 @@ import type { AuditRow, JournalTables } from './migrations.ts';
 /** The name of the cursor at the end of the log. */
 export const lastCursor = '';
 
-/** It ignores the records that the log has. */
+/** Ignores the records that the log already has. */
 export function appendAudit(state: State, rows: readonly Omit<AuditRow, 'seq'>[]): Promise<void> {
   const append = async (db: Kysely<JournalTables>) => {
     const last = (await findCursor(db, lastCursor)) ?? 0;

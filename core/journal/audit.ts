@@ -1,7 +1,7 @@
 /**
  * The audit log. The control plane's records are written in batches; a change waits for its batch,
- * and a crash may lose the others of the last `auditFlushMs`. Records that cannot be stored go to
- * the log. The data plane's records arrive through the outbox.
+ * and a crash may lose the other records of the last `auditFlushMs`. Records that cannot be stored
+ * go to the log. The data plane's records arrive through the outbox.
  */
 import type { Kysely } from 'kysely';
 import {
@@ -36,7 +36,7 @@ export interface ResourceRef {
 export interface AuditFilter {
   readonly userId?: string | undefined;
   readonly projectId?: string | undefined;
-  /** These three take an ID or a name. */
+  /** These three filters take an ID or a name. */
   readonly user?: string | undefined;
   readonly project?: string | undefined;
   readonly resource?: string | undefined;
@@ -199,8 +199,9 @@ export class AuditTrail {
   }
 
   /**
-   * The records that arrived after a cursor, oldest first. Without one, it begins at `sinceUs`, or
-   * else at the end. A reader that passes on the returned cursor sees each record once.
+   * The records that arrived after a cursor, oldest first. Without a cursor, the listing begins at
+   * `sinceUs`, or else at the end. A reader that passes on the returned cursor sees each record
+   * once.
    */
   async follow(after: number | undefined, filter: Omit<AuditFilter, 'marker'>): Promise<AuditPage> {
     await this.catchUp();

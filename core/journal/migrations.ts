@@ -38,7 +38,7 @@ export type AuditRow = {
   address: string;
   request_id: string;
   global_request_id: string | null;
-  /** These are null in the records of release 0.3. */
+  /** These columns are null in the records of release 0.3. */
   description: string | null;
   user_name: string | null;
   project_name: string | null;

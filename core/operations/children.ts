@@ -1,4 +1,4 @@
-/** Child operations. Their IDs derive from the parent's, so starting one is idempotent. */
+/** Child operations. Their IDs derive from the parent's, so starting a child is idempotent. */
 import { createHash } from 'node:crypto';
 import { Failure } from '#common';
 import { type Operation, type OperationRow, operationOf } from './record.ts';

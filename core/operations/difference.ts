@@ -12,15 +12,15 @@ export interface Difference {
   readonly id: string;
   /**
    * - `missing`: the database has the resource, but none of its data exists.
-   * - `unknown`: only the storage has it.
-   * - `changed`: both have it, and they disagree.
-   * - `pending`: its deletion was pending at the time of the backup.
-   * - `unchecked`: it could not be compared.
+   * - `unknown`: only the storage has the resource.
+   * - `changed`: the database and the storage both have the resource, and disagree.
+   * - `pending`: the resource's deletion was pending at the time of the backup.
+   * - `unchecked`: the resource could not be compared.
    */
   readonly kind: 'missing' | 'unknown' | 'changed' | 'pending' | 'unchecked';
   readonly projectId?: string | undefined;
   readonly detail: string;
-  /** Background work deletes it once the recovery is finished. */
+  /** Background work deletes the resource once the recovery is finished. */
   readonly atRisk?: boolean;
   /** Corrects the database and deletes no data, so it runs automatically. Returns a summary. */
   readonly repair?: (() => Promise<string>) | undefined;

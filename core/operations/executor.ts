@@ -104,7 +104,7 @@ export class Executor {
     return this.ownSlot() !== undefined;
   }
 
-  /** Frees the calling step's slot during `wait`, since the awaited work may need one. */
+  /** Frees the calling step's slot during `wait`, since the awaited work may need a slot. */
   async parked<T>(wait: () => Promise<T>): Promise<T> {
     const slot = this.ownSlot();
     if (slot === undefined) return await wait();

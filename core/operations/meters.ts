@@ -1,4 +1,7 @@
-/** Metrics of operations: unfinished ones, and the outcomes and durations of steps. */
+/**
+ * Metrics of operations: the number of unfinished operations, and the outcomes and durations of
+ * steps.
+ */
 import { Counter, durationBuckets, Gauge, Histogram, type Metrics } from '#common';
 import type { OperationStore } from './store.ts';
 

@@ -56,12 +56,14 @@ export interface Operations {
   /** Each service registers its workflows before `open`. */
   add(workflows: readonly Workflow[]): void;
   workflowNames(): string[];
-  /** Before `open`, for a service that failed to start. Its operations stay stored but idle. */
+  /**
+   * Called before `open`, for a service that failed to start. Its operations stay stored but idle.
+   */
   remove(names: readonly string[]): void;
   /** The operation starts when `transaction` commits, atomically with its resource. */
   start(operation: NewOperation, transaction?: AnyTransaction): Promise<Operation>;
   find(id: string): Promise<Operation | undefined>;
-  /** It is not part of an `Operation`, which users can see. */
+  /** The input is not part of an `Operation`, which users can see. */
   findInput(id: string): Promise<unknown>;
   steps(id: string): Promise<OperationStepRow[]>;
   findLatest(resource: {
@@ -73,7 +75,9 @@ export interface Operations {
     query: URLSearchParams,
     only: { readonly projectId: string | undefined; readonly held?: boolean },
   ): Promise<Page<Operation>>;
-  /** Starts a rollback, or ends a held operation without one. Fails `conflict` if too late. */
+  /**
+   * Starts a rollback, or ends a held operation without a rollback. Fails `conflict` if too late.
+   */
   cancel(id: string): Promise<Operation>;
   /** Lets a held operation continue; fails `conflict` when it is not held. */
   release(id: string): Promise<Operation>;

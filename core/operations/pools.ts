@@ -12,7 +12,7 @@ export function limitsOf(settings: OperationSettings, pool: PoolName) {
   return { placesMax, activeMax: settings.activeMax };
 }
 
-/** The operations of one workflow in one project. Those without a project are one tenant. */
+/** The operations of one workflow in one project. Operations without a project are one tenant. */
 export interface Group {
   readonly projectId: string | null;
   readonly workflow: string;
@@ -23,7 +23,7 @@ export interface CountedGroup extends Group {
 }
 
 export interface Holder extends Group {
-  /** Its step is waiting for another operation, which may need this slot. */
+  /** The operation's step is waiting for another operation, which may need this slot. */
   readonly isParked: boolean;
 }
 
@@ -44,7 +44,7 @@ interface Candidate extends Group {
 
 /**
  * How many operations of each group to start. A slot goes to the project that holds the fewest,
- * then to the least recently served, and within it to the workflow that holds the fewest.
+ * then to the least recently served, and within that project to the workflow that holds the fewest.
  *
  * A parked operation holds no slot, but a group never exceeds `placesMax` operations in all.
  * Otherwise the slots that parked operations free would all go to more of their kind.

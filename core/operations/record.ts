@@ -2,7 +2,7 @@
 import type { FailureKind } from '#common';
 import type { AnyTransaction } from '#core/state';
 
-/** State that steps save for later ones, stored as JSON. Must not contain secrets. */
+/** State that steps save for later steps, stored as JSON. Must not contain secrets. */
 export type SavedState = Readonly<Record<string, unknown>>;
 
 export type Observe = (transaction: AnyTransaction, operation: Operation) => Promise<void>;
@@ -29,7 +29,9 @@ export interface Operation {
   readonly requestId: string | undefined;
   readonly resource: { readonly type: string; readonly id: string } | undefined;
   readonly parentId: string | undefined;
-  /** The step that is next, running, or being undone; the last one when it has ended. */
+  /**
+   * The step that is next, running, or being undone; the last step once the operation has ended.
+   */
   readonly step: string;
   readonly stepNumber: number;
   readonly stepCount: number;
@@ -39,7 +41,9 @@ export interface Operation {
     | undefined;
   readonly owner: string | undefined;
   readonly cancelAsked: boolean;
-  /** It is from a restored database, and does nothing until it is released or cancelled. */
+  /**
+   * The operation is from a restored database, and does nothing until it is released or cancelled.
+   */
   readonly held: boolean;
   readonly error: OperationError | undefined;
   readonly nextTryAtUs: number;

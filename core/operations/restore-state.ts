@@ -28,7 +28,7 @@ export interface RestoreStateParts {
 }
 
 export class RestoreState {
-  /** Set while data comes back from a backup. It throws to refuse a new operation. */
+  /** Set while data comes back from a backup. The function throws to refuse a new operation. */
   checkResource: ((resource: { readonly type: string; readonly id: string }) => void) | undefined;
   /** The volumes that have not yet come back from that backup. */
   awaitedIds: ReadonlySet<string> | undefined;

@@ -96,7 +96,7 @@ export class OperationStore {
       .execute();
     const claimed: OperationRow[] = [];
     for (const { id, lease_epoch, undoing } of due) {
-      // If another control plane claimed it first, the epoch has changed.
+      // If another control plane claimed the operation first, the epoch has changed.
       const row = await this.db
         .updateTable('operation')
         .set({
@@ -226,7 +226,7 @@ export class OperationStore {
       .execute();
   }
 
-  /** Includes its unfinished children. */
+  /** Includes the operation's unfinished children. */
   async holdAgain(tx: Tx, id: string): Promise<void> {
     await tx
       .updateTable('operation')

@@ -15,7 +15,7 @@ export interface StepContext<I> {
   readonly attempt: number;
   /** Written at most once a second. `total` is 0 if unknown. */
   progress(done: number, total: number, unit?: string): void;
-  /** Starts a child, or finds the one with this key. A parent's rollback cancels its children. */
+  /** Starts a child, or finds the child with this key. A parent's rollback cancels its children. */
   child(start: ChildStart): Promise<Operation>;
 }
 
@@ -53,7 +53,7 @@ export function rerunLater({ createdAtUs }: Operation, clock: Clock): StepResult
 }
 
 /**
- * Invariant: `run` and `undo` are idempotent, since another process may repeat them. They name what
+ * Invariant: `run` and `undo` are idempotent, since another process may repeat them. Both name what
  * they create after `operation.id`. To wait for another operation, a step frees its slot with
  * `rerunLater` or `operations.outcome`, but never uses `outcome` for its own workflow.
  */

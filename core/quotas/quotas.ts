@@ -35,7 +35,9 @@ export interface QuotaHolder {
   /** A project ID, or `user:ID` for per-user quotas. */
   readonly scope: string;
   readonly holder: string;
-  /** Selects other holders that show in the scope's usage, but leave this one its whole limit. */
+  /**
+   * Selects other holders that show in the scope's usage, but leave this holder its whole limit.
+   */
   readonly exempt?: Expression<{ readonly id: string }>;
 }
 
@@ -61,7 +63,7 @@ export interface Quotas {
   /** The lock that serializes a scope's changes, which avoids transaction retries. */
   lockOf(scope: string): string;
   usage(scope: string, service?: string): Promise<Readonly<Record<string, QuotaUsage>>>;
-  /** Each holder's reservation of one resource, without those that are set aside. */
+  /** Each holder's reservation of one resource, without the reservations that are set aside. */
   holdings(scope: string, resource: string): Promise<ReadonlyMap<string, number>>;
   /** The scope '' sets the defaults. An undefined limit reverts to the default. */
   setLimits(scope: string, limits: Readonly<Record<string, number | undefined>>): Promise<void>;

@@ -32,7 +32,7 @@ export class AwaitedVolumes {
     return false;
   }
 
-  /** As `check`, and also finds out which volumes are back. */
+  /** Like `check`, and also finds out which volumes are back. */
   async update(): Promise<boolean> {
     const { restore, recordedIds, isReady } = this.parts;
     if (!(await this.check())) return false;

@@ -1,6 +1,7 @@
 /**
  * Detects a restored database. The database and the storage each hold a generation, which is raised
- * in the database first, so the storage's is higher only if the database is an older copy.
+ * in the database first, so the storage's generation is higher only if the database is an older
+ * copy.
  */
 import * as fs from 'node:fs';
 import { Type } from 'typebox';

@@ -122,7 +122,7 @@ export class Recovery {
     const done: ActionResult[] = [];
     for (const id of ids ?? held) {
       const line = await attempt({ resource: 'operation', id }, async () => {
-        // The action on its parent may already have included it.
+        // The action on the operation's parent may already have included the operation.
         if ((await operations.find(id))?.held === true) await operations[action](id);
         return action === 'release' ? 'released' : 'cancelled; nothing was undone';
       });
@@ -140,7 +140,9 @@ export class Recovery {
     return [...done, ...(await this.repair())];
   }
 
-  /** That changes only the database. Adopting an image would replace its stored data. */
+  /**
+   * Adopting a volume changes only the database. Adopting an image would replace its stored data.
+   */
   async adoptVolumes(adoption: Adoption): Promise<ActionResult[]> {
     const done: ActionResult[] = [];
     for await (const difference of this.parts.compare()) {
@@ -180,7 +182,7 @@ export class Recovery {
         `Finishing could delete ${first.resource} ${first.id}${atRisk.length > 1 ? ` and ${atRisk.length - 1} more` : ''}: see pileus backup review list and decide, or add --force`,
       );
     await restore.checkNoneHeld();
-    // First, because a finished recovery cannot repeat it.
+    // This comes first, because a finished recovery cannot repeat it.
     await this.parts.releaseLifecycle();
     await restore.finish();
     return differences;

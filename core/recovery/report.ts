@@ -9,7 +9,7 @@ export interface DifferenceEntry {
   readonly kind: Difference['kind'];
   readonly project_id: string | null;
   readonly detail: string;
-  /** Background work deletes it once the recovery is finished. */
+  /** Background work deletes the resource once the recovery is finished. */
   readonly at_risk: boolean;
   readonly actions: readonly RecoveryAction[];
 }
@@ -21,7 +21,7 @@ export interface HeldOperation {
   readonly resource_id: string | null;
   readonly project_id: string | null;
   readonly step: string;
-  /** Whether it would run its undo steps if released. */
+  /** Whether the operation would run its undo steps if released. */
   readonly undoes: boolean;
   readonly created_at: string;
 }
@@ -34,7 +34,7 @@ export interface ActionResult {
 }
 
 export interface RecoveryReport {
-  /** Both are null when no recovery is open. */
+  /** Both fields are null when no recovery is open. */
   readonly since: string | null;
   readonly cause: 'command' | 'generation' | null;
   readonly held: readonly HeldOperation[];

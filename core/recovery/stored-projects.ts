@@ -44,7 +44,7 @@ export class StoredProjects {
     return [...this.unwritten, ...(await this.read())];
   }
 
-  /** Stores the names of `present`, and that all others are deleted. */
+  /** Stores the names of `present`, and records that all other projects are deleted. */
   async describe(present: readonly NamedProject[]): Promise<void> {
     for (const { id } of present) this.note(id);
     await this.write();
@@ -62,7 +62,7 @@ export class StoredProjects {
     }
   }
 
-  /** The projects that were not deleted. `owners` may have some that were never recorded. */
+  /** The projects that were not deleted. `owners` may include projects that were never recorded. */
   async former(owners: readonly string[]): Promise<NamedProject[]> {
     const projects: NamedProject[] = [];
     for (const id of new Set([...(await this.read()), ...owners])) {

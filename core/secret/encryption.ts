@@ -1,7 +1,7 @@
 /**
- * Envelope encryption of payloads (`docs/formats/secret-payload.md`). Each has its own key, wrapped
- * by the newest data key. The secret's ID is authenticated too, so a payload cannot be moved to
- * another row.
+ * Envelope encryption of payloads (`docs/formats/secret-payload.md`). Each payload has its own key,
+ * wrapped by the newest data key. The secret's ID is authenticated too, so a payload cannot be
+ * moved to another row.
  */
 import { Buffer } from 'node:buffer';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';

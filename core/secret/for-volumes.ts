@@ -119,7 +119,7 @@ async function releaseKey(core: SecretCore, id: string, holder: KeyHolder): Prom
   await dropConsumer(core, id, { holder, isUsed: (await core.keyUsers(id)).length > 0 });
 }
 
-/** False if it is the last consumer, which needs `isUsed`. */
+/** False if the holder is the last consumer, which needs `isUsed`. */
 function dropConsumer(
   core: SecretCore,
   id: string,

@@ -6,7 +6,7 @@
  *  2. The transaction that deletes or transfers a secret also writes a row of `secret_stale_copy`.
  *     While that row exists the copy is not read.
  *  3. The request then updates the copy and removes the row. After a crash or a storage outage,
- *     `staleCopyWork` does.
+ *     `staleCopyWork` does both.
  */
 
 import { type BackgroundWork, Failure, isFailure } from '#common';

@@ -9,7 +9,9 @@ import type { ConsumerRow, SecretRow } from './tables.ts';
 export const holderService = 'volume';
 export const keyMode = 'xts';
 
-/** Images are missing, because their holders stay after them. The storage knows them. */
+/**
+ * Images are not listed, because their holders outlive them. The storage knows which images exist.
+ */
 const remedies: Readonly<Record<Exclude<KeyHolder['kind'], 'images'>, (id: string) => string>> = {
   volumes: (id) => `volume ${id}. Delete the volume`,
   backups: (id) => `backup ${id}. Delete the backup`,
@@ -26,7 +28,7 @@ export const isVolumeKey = async (core: SecretCore, id: string): Promise<boolean
 
 /**
  * Asks the storage, and returns the check for the transaction that deletes the secret. A new user
- * of a key is made from an existing one, so none appears between the two.
+ * of a key is made from an existing user, so no user appears between the query and the check.
  */
 export async function prepareKeyCheck(
   core: SecretCore,

@@ -27,7 +27,7 @@ function wholeOf(text: string | null): number | undefined {
   return Number(text);
 }
 
-/** A page with links to the previous and next one. `path` is relative to `/v1/`. */
+/** A page with links to the previous and next page. `path` is relative to `/v1/`. */
 export function pageReply(
   request: Request,
   path: string,

@@ -1,4 +1,7 @@
-/** Barbican's secure defaults: admins manage a project's secrets, members the non-private ones. */
+/**
+ * Barbican's secure defaults: admins manage a project's secrets, and members manage those that are
+ * not private.
+ */
 import type { PolicyRules } from '#core/api';
 
 const ofSecret = '(rule:secret_project_admin or (rule:secret_project_member and rule:secret_owner)';

@@ -63,7 +63,7 @@ export type ContainerRow = {
 export type ContainerMemberRow = {
   readonly container_id: string;
   readonly secret_id: string;
-  /** Empty if it has no name. */
+  /** Empty if the consumer has no name. */
   readonly name: string;
 };
 

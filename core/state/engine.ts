@@ -3,7 +3,10 @@ import type { Kysely, Transaction } from 'kysely';
 
 export interface Engine {
   readonly db: Kysely<unknown>;
-  /** Serializable, and retried after a conflict. Transactions with the same `lock` run in turn. */
+  /**
+   * Serializable, and retried after a conflict. Transactions with the same `lock` run one at a
+   * time.
+   */
   transaction<T>(
     work: (transaction: Transaction<unknown>) => Promise<T>,
     lock: string | undefined,

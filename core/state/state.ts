@@ -24,7 +24,7 @@ export interface StateOptions {
   readonly log: Logger;
   /** SQLite only: receives each transaction before it commits. */
   readonly commitLog?: CommitLog;
-  /** SQLite only: replaces its thread, as in a simulation. */
+  /** SQLite only: replaces the SQLite thread, as in a simulation. */
   readonly openSqlite?: OpenSqlite | undefined;
   /** For tests: fails a transaction that takes a second connection. */
   readonly strict?: boolean;
@@ -56,8 +56,8 @@ export interface State {
   /** Untyped on purpose: each module calls `state.db.$extendTables<ItsTables>()`. */
   readonly db: Kysely<unknown>;
   /**
-   * Runs `work` atomically. Its statements must use the transaction that it receives: one on
-   * `state.db` would wait for this transaction until the deadline.
+   * Runs `work` atomically. Its statements must use the transaction that it receives: a statement
+   * on `state.db` would wait for this transaction until the deadline.
    */
   transaction<T>(
     work: (transaction: Transaction<unknown>) => Promise<T>,

@@ -21,7 +21,9 @@ export type LabelRow = {
 };
 
 export type UsageTables = {
-  /** Open spans. One row per resource, so that transactions on different ones never conflict. */
+  /**
+   * Open spans. One row per resource, so that transactions on different resources never conflict.
+   */
   usage_open: OpenSpanRow;
   /** Closed spans. Append-only, except for the daily rows of counted usage. */
   usage_span: SpanRow;

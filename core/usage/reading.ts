@@ -47,7 +47,8 @@ export async function listUsage(db: Kysely<unknown>, query: UsageQuery): Promise
             ),
           ]),
     ]);
-  // One statement: a span that ended between two could be read twice, or missed.
+  // This is one statement, because a span that ended between two statements could be read twice, or
+  // missed.
   const rows: Row[] = await tables
     .selectFrom('usage_span as span')
     .select([...columns, 'to_us'])

@@ -32,7 +32,7 @@ const hourUs = 3_600_000_000;
 const restUs = 300_000_000;
 const checkEveryMs = 10_000;
 const cursorNote = 'stored bytes';
-/** The cursor is stored this often, so a short round stores none. */
+/** The cursor is stored this often, so a short round stores no cursor. */
 const saveEveryMs = 10_000;
 /** More failures than this indicate an outage of the storage, not of single accounts. */
 const failuresMax = 10;

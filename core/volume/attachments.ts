@@ -186,7 +186,7 @@ export async function nbdAccessOf(
   return { ...credentials, exportName, isTls, uri };
 }
 
-/** For clients that also throttle on their own host. The gateway enforces them regardless. */
+/** For clients that also throttle on their own host. The gateway enforces the limits regardless. */
 async function frontEndSpecs(
   core: VolumeCore,
   typeId: string,

@@ -42,7 +42,7 @@ export function restoredColumns(
   };
 }
 
-/** As in Cinder, a restored volume without a requested name gets that of the original. */
+/** As in Cinder, a restored volume without a requested name gets the name of the original. */
 export function restoredNames(stored: string): Partial<Pick<VolumeRow, 'name' | 'description'>> {
   const { name, description } = parse(stored);
   return name ? { name, description: description ?? null } : {};

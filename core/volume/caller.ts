@@ -91,7 +91,7 @@ type Declare = <const S extends TSchema | undefined = undefined>(
 ) => Route<VolumeCaller>[];
 
 export const scoped = Object.assign(declare, shorthandsOf<Declare>(declare));
-/** A collection's summary listing, and its full one at `/detail`. */
+/** A collection's summary listing, and its full listing at `/detail`. */
 export const listingRoutes = (
   path: string,
   options: Pick<Declaration<undefined>, 'policy' | 'versions'>,
@@ -116,7 +116,7 @@ export interface Owned {
   readonly project_id: string;
 }
 
-/** Administrators see all resources, and other callers those of their project. */
+/** Administrators see all resources, and other callers the resources of their project. */
 export function isVisible(request: Request, row: Owned): boolean {
   const caller = callerOf(request);
   return caller.isAdmin || row.project_id === caller.projectId;

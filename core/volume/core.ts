@@ -28,10 +28,12 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly keys: VolumeKeys;
   readonly objects: VolumeObjects;
   readonly backups: BackupStores;
-  /** Without it, a restored database cannot find the backups that are newer than itself. */
+  /**
+   * Without the catalog, a restored database cannot find the backups that are newer than itself.
+   */
   readonly backupCatalog?: BackupCatalog;
   readonly projects: Projects;
-  /** Without it, no volume can be replicated. */
+  /** Without this link, no volume can be replicated. */
   readonly regions?: MirrorLink | undefined;
   readonly users: Users;
   /** Without it, no machine serves shares. */

@@ -38,7 +38,7 @@ export interface EngineTypeSettings {
   readonly qos: EngineQos;
   /** How far back point-in-time reads go. 0 disables them. */
   readonly retentionS: number;
-  /** Only a member of a release up to 0.7 tells the two apart. */
+  /** Only a member of a release up to 0.7 distinguishes the two values. */
   readonly durability?: 'local' | 'replicated';
   /** The class of disks for new data. */
   readonly disks: 'ssd' | 'hdd';
@@ -57,7 +57,10 @@ export interface EngineVolume {
   readonly encryption?: EngineEncryption;
   /** The oldest readable point in time, in milliseconds since 1970. Absent without retention. */
   readonly oldestMs?: number;
-  /** The ID of its content, once that has been replaced. Until then it is the volume's ID. */
+  /**
+   * The ID of the volume's content, once the content has been replaced. Until then it is the
+   * volume's ID.
+   */
   readonly content?: string;
   /** For a clone: its source's content, and the pin there that holds the cloned state. */
   readonly parent?: { readonly volume: string; readonly snapshot: string };
@@ -70,7 +73,10 @@ export interface EngineSnapshot {
   readonly name: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
-  /** When the engine deletes it. It does not keep its volume from being deleted. */
+  /**
+   * When the engine deletes the snapshot. Such a snapshot does not keep its volume from being
+   * deleted.
+   */
   readonly expiresUs?: number;
 }
 
@@ -123,7 +129,9 @@ export interface EngineEncryption {
 /** New content that is built and then swapped in. Always follow with `settleReplacement`. */
 export interface EngineReplacement {
   readonly id: string;
-  /** The snapshots that may be deleted with the old content. Any other prevents the swap. */
+  /**
+   * The snapshots that may be deleted with the old content. Any other snapshot prevents the swap.
+   */
   readonly snapshots: readonly string[];
   /** The snapshot of which the new content is a copy. Later writes prevent the swap. */
   readonly copyOf?: string;
@@ -137,14 +145,16 @@ export interface EngineConnection {
   readonly sinceUs: number;
 }
 
-/** A holder other than a server, or a connected client that could become one. */
+/** A holder other than a server, or a connected client that could become a holder. */
 export interface EngineWriter {
   /** Empty for a client of the local socket. */
   readonly attachment: string;
-  /** Its host's name or address, if known. */
+  /** The name or address of the writer's host, if known. */
   readonly address: string;
   readonly isConnected: boolean;
-  /** Its client ended the connection without closing the volume, as a killed program does. */
+  /**
+   * The writer's client ended the connection without closing the volume, as a killed program does.
+   */
   readonly hasHungUp?: boolean;
 }
 
@@ -195,7 +205,7 @@ export interface EngineReport {
 }
 
 export interface VolumeEngine {
-  /** Opens no volume, and leaves out those that are not ready. `io` needs a span. */
+  /** Opens no volume, and leaves out volumes that are not ready. `io` needs a span. */
   report(
     ids: readonly string[],
     span?: 'minutes' | 'hour' | 'day',
@@ -226,7 +236,7 @@ export interface VolumeEngine {
     readonly sealed?: boolean;
     readonly replace?: EngineReplacement;
   }): Promise<EngineVolume>;
-  /** `new` deletes the old content; `old` brings it back and deletes the new one. */
+  /** `new` deletes the old content; `old` restores the old content and deletes the new content. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   delete(
     id: string,
@@ -239,13 +249,16 @@ export interface VolumeEngine {
   ): Promise<void>;
   /** Returns the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
-  /** They are stored, so they include the clients that an outage has disconnected. */
+  /** Writers are stored, so the result includes the clients that an outage has disconnected. */
   writers(id: string): Promise<readonly EngineWriter[]>;
   holding(id: string): Promise<EngineHolding>;
   /** Gives the attachment the volume and new credentials, or fails with `volume-held`. */
   take(request: EngineTake): Promise<number>;
   giveBack(volume: string, attachment: string, generation?: number): Promise<void>;
-  /** Releases the holders and the fenced exports that have no connection. Returns the former. */
+  /**
+   * Releases the holders and the fenced exports that have no connection. Returns the released
+   * holders.
+   */
   releaseWriters(id: string): Promise<readonly EngineWriter[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   /** Disconnects the clients of an attachment, so that they see the volume's new size. */
@@ -281,7 +294,7 @@ export interface VolumeEngine {
     volume: string,
     to: { readonly snapshot: string } | { readonly atMs: number },
     id: string,
-    /** Keeps the state before it as a snapshot whose ID begins with `prefix`. */
+    /** Keeps the state before the revert as a snapshot whose ID begins with `prefix`. */
     undo?: { readonly prefix: string; readonly name: string; readonly keepS: number },
   ): Promise<EngineVolume>;
   attach(request: {
@@ -292,7 +305,7 @@ export interface VolumeEngine {
     readonly multiattach?: boolean;
     /** Serves this snapshot, read-only. */
     readonly snapshot?: string;
-    /** An existing attachment keeps a record that it has. */
+    /** An existing attachment that has a record keeps that record. */
     readonly record?: string;
     /** Changes only the record, and fails if the attachment is missing. */
     readonly replaces?: boolean;
@@ -307,7 +320,9 @@ export interface VolumeEngine {
     readonly volumeName: string | undefined;
     /** Opens the backup where the volume's key does not exist. */
     readonly passphrase?: string | undefined;
-    /** If the parent cannot be restored, the backup is a full one, and `onFull` gets the reason. */
+    /**
+     * If the parent cannot be restored, the backup is a full backup, and `onFull` gets the reason.
+     */
     readonly parent?: EngineBackupRecord;
     readonly onFull?: (reason: string) => void;
     /** Called if unchanged data was sent again, because the parent's copy is damaged. */
@@ -317,7 +332,7 @@ export interface VolumeEngine {
     readonly onProgress?: (progress: EngineProgress) => void;
     readonly signal?: AbortSignal;
   }): Promise<EngineBackupRecord>;
-  /** Fails when an object of the backup, or of one that it builds on, is missing. */
+  /** Fails when an object of the backup, or of a backup that it builds on, is missing. */
   checkBackup(request: {
     readonly record: EngineBackupRecord;
     readonly store: EngineBackupStore;
@@ -350,8 +365,8 @@ export interface VolumeEngine {
 /** Users' objects in this cloud's object store. */
 export interface VolumeObjects {
   /**
-   * Resolves a URI of this cloud, and returns undefined for any other. Fails with `missing` both
-   * for a missing object and for one that the reader may not read.
+   * Resolves a URI of this cloud, and returns undefined for any other URI. Fails with `missing`
+   * both for a missing object and for an object that the reader may not read.
    */
   find(uri: string, reader: SourceReader): Promise<SourceObject | undefined>;
   /** `raw`, or the name of the format that the image service detects. */
@@ -360,7 +375,9 @@ export interface VolumeObjects {
 }
 
 export interface VolumeImages {
-  /** Fails with `missing` if the caller may not see it, and `conflict` if it is not active. */
+  /**
+   * Fails with `missing` if the caller may not see the image, and `conflict` if it is not active.
+   */
   find(imageId: string, token: string): Promise<ImageSource>;
   /** The read-only volume with the image's disk. Undefined while it is being created. */
   volumeOf(imageId: string): Promise<string | undefined>;
@@ -383,7 +400,7 @@ export interface VolumeImages {
 export interface BackupStores {
   /** Throws `invalid` if the project may not create or import backups there. */
   check(project: string, container: string): void;
-  /** Existing backups can be read and deleted even where `check` refuses new ones. */
+  /** Existing backups can be read and deleted even where `check` refuses new backups. */
   open(project: string, container: string): EngineBackupStore;
   /** Undefined for a container of this cloud. */
   findTarget(container: string): { readonly passphrase?: string } | undefined;

@@ -1,8 +1,8 @@
 /**
  * Counts against a project's gigabytes the data that no size covers. Writes change it, so it is
  * measured every hour, and soon after each deletion and scheduled snapshot:
- *   - What deleted volumes still keep for its clones. A clone's size covers its own data and its
- *     share of theirs, and the rest is reserved in addition.
+ *   - What deleted volumes still keep for the project's clones. A clone's size covers its own data
+ *     and its share of the deleted volumes' data, and the rest is reserved in addition.
  *   - What scheduled snapshots store (`schedules/stored-quota.ts`).
  */
 

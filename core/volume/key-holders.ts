@@ -6,7 +6,7 @@ import type { VolumeCore } from './core.ts';
 import { isUuid } from './fields.ts';
 import type { VolumeRow } from './tables.ts';
 
-/** A key that an operator has named is a file. The key manager has only those with a UUID. */
+/** A key that an operator has named is a file. The key manager has only the keys with a UUID. */
 export const isProjectKey = (keyId: string | null | undefined): keyId is string =>
   isUuid(keyId ?? '');
 

@@ -68,7 +68,7 @@ export function listRows<T extends keyof VolumeTables, R extends object = Volume
   });
 }
 
-/** The caller's project. An administrator may request another one, or all (null). */
+/** The caller's project. An administrator may request another project, or all projects (null). */
 function projectIn(request: Request, { acrossProjects = [] }: ListingRules): string | null {
   const { isAdmin, projectId = '' } = callerOf(request);
   if (!isAdmin) return projectId;

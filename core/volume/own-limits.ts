@@ -1,7 +1,10 @@
 /** The limits that a user asks for a new volume. */
 import type { EngineQos } from './engine.ts';
 
-/** They never exceed the type's, in which the gateway adds the fixed part to that per GiB. */
+/**
+ * These limits never exceed the type's limits, for which the gateway adds the fixed part to the
+ * part per GiB.
+ */
 export function tightened(
   qos: EngineQos,
   own: Pick<EngineQos, 'iops' | 'bytesPerS'> | undefined,

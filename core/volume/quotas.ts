@@ -29,7 +29,10 @@ export function volumeAmounts(typeName: string, gib: number): VolumeQuotaAmounts
   };
 }
 
-/** A schedule limits the number of its snapshots, and they count what they store, once measured. */
+/**
+ * A schedule limits the number of its snapshots, and the snapshots count with what they store, once
+ * measured.
+ */
 export function snapshotAmounts(
   typeName: string,
   { size_gib: gib, scheduled }: Pick<SnapshotRow, 'size_gib' | 'scheduled'>,
@@ -72,7 +75,7 @@ export async function reserveVolumeQuota(
   );
 }
 
-/** Fails if the project uses more gigabytes than its quota, or that of the type, allows. */
+/** Fails if the project uses more gigabytes than its quota, or the type's quota, allows. */
 export async function refuseOverQuota(
   core: VolumeCore,
   transaction: Tx,
@@ -92,7 +95,9 @@ export async function refuseOverQuota(
   }
 }
 
-/** Like `reserveVolumeQuota`, for a resource that exists already. It may exceed the quota. */
+/**
+ * Like `reserveVolumeQuota`, for a resource that exists already. The resource may exceed the quota.
+ */
 export const countExisting: typeof reserveVolumeQuota = (
   core,
   transaction,

@@ -6,7 +6,7 @@ import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import type { QosRow, TypeRow } from './tables.ts';
 
-/** The extra specs that all users may see. The others are for administrators. */
+/** The extra specs that all users may see. The other specs are for administrators. */
 export const visibleSpecs = ['RESKEY:availability_zones', 'multiattach', 'replication_enabled'];
 
 /** Extra specs write a flag as `<is> True`. */
@@ -46,7 +46,9 @@ export function engineQos(qos: QosRow | undefined): EngineQos {
 export const retentionSpec = 'pileus:retention';
 export const durabilitySpec = 'pileus:durability';
 const disksSpec = 'pileus:disks';
-/** The region that a replicated type's volumes are mirrored to; by default the first other one. */
+/**
+ * The region that a replicated type's volumes are mirrored to; by default the first other region.
+ */
 export const regionSpec = 'pileus:replication_region';
 
 const retentionSMax = 366 * 86_400;
@@ -97,7 +99,7 @@ export function engineTypeSettings(specsJson: string): Omit<EngineTypeSettings, 
   };
 }
 
-/** Extra specs without a scope, or with the scope `capabilities`, must match these. */
+/** Extra specs without a scope, or with the scope `capabilities`, must match these capabilities. */
 export const capabilities: Readonly<Record<string, string>> = {
   volume_backend_name: 'pileus',
   vendor_name: 'Pileus',

@@ -2,7 +2,7 @@
  * The volume tables. Times are microseconds since 1970, flags 0 or 1, and `…_json` columns JSON.
  *
  * Invariant: a status is computed from `made`, `failure`, the running operation and the attachments
- * (`status/status.ts`), so that a crash cannot leave a stale one.
+ * (`status/status.ts`), so that a crash cannot leave a stale status.
  */
 
 /** The columns of every row that operations act on. */
@@ -47,7 +47,7 @@ export type VolumeRow = ResourceColumns & {
   readonly mirror_of?: string | null | undefined;
   /** 1 until what an earlier release changed only in the engine has been adopted. */
   readonly needs_adoption?: number | undefined;
-  /** What it counts against the quota beyond its size (`kept-data.ts`). */
+  /** What the volume counts against the quota beyond its size (`kept-data.ts`). */
   readonly kept_gib?: number | undefined;
   /** Set for a volume that is served as a folder (`shares/share-rules.ts`). */
   readonly share_name?: string | null | undefined;
@@ -62,7 +62,7 @@ export type SnapshotRow = ResourceColumns & {
   readonly group_snapshot_id: string | null;
   /** The progress that a hypervisor has reported. */
   readonly said_progress?: string | null | undefined;
-  /** 1 if the volume's schedule took it, and may delete it. */
+  /** 1 if the volume's schedule took the snapshot, and may delete it. */
   readonly scheduled?: number | undefined;
   readonly updated_at_us: number;
 };
@@ -70,14 +70,14 @@ export type SnapshotRow = ResourceColumns & {
 /** A volume's snapshot schedule, with the volume's ID. */
 export type ScheduleRow = {
   readonly id: string;
-  /** Who set it, and so owns its snapshots. */
+  /** The user who set the schedule, and so owns its snapshots. */
   readonly user_id: string;
   /** As in `hourly=24,daily=7`. */
   readonly counts: string;
   readonly set_at_us: number;
-  /** When the next snapshot is due. It advances once that exists. */
+  /** When the next snapshot is due. The time advances once that snapshot exists. */
   readonly due_at_us: number;
-  /** When the scheduler looks at it again. */
+  /** When the scheduler looks at the schedule again. */
   readonly visit_at_us: number;
   /** Why the snapshot that is due does not exist yet. */
   readonly failure: string | null;
@@ -120,7 +120,7 @@ export type BackupRow = ResourceColumns & {
   readonly volume_id: string;
   readonly size_gib: number;
   readonly container: string;
-  /** The project that owns the container, if it is not the backup's own. */
+  /** The project that owns the container, if it is not the backup's own project. */
   readonly place_project_id?: string | null | undefined;
   readonly parent_id: string | null;
   readonly snapshot_id: string | null;
@@ -223,7 +223,9 @@ export type DisabledServiceRow = {
 export type MirrorRow = {
   readonly id: string;
   readonly role: 'primary' | 'demoting' | 'yielding' | 'secondary' | 'promoting' | 'ended';
-  /** The region of the other end. Empty while the volume's type allows none of the joined ones. */
+  /**
+   * The region of the other end. Empty while the volume's type allows none of the joined regions.
+   */
   readonly peer: string;
   /** Null in the rows of release 0.3, until their first use. */
   readonly peer_id: string | null;
@@ -237,7 +239,7 @@ export type MirrorRow = {
   readonly is_origin: number;
   /** Raised by each failover. */
   readonly term: number;
-  /** The volume's type when the mirror began; a retype may end it. */
+  /** The volume's type when the mirror began; a retype may end the mirror. */
   readonly type_id: string;
   /** The newest snapshot that is known to be in both regions, and its time at the primary. */
   readonly pin: string | null;

@@ -2,8 +2,8 @@
  * A revert first takes an *undo point*: a snapshot that the engine deletes after a day. It has no
  * row, so Cinder neither lists nor counts it. Undoing a revert is a revert to that snapshot.
  *
- * Invariant: before its expiry, an undo point goes only on request, or when its owner deletes the
- * volume or gives it away. What would need its place is refused.
+ * Invariant: before its expiry, an undo point is deleted only on request, or when its owner deletes
+ * the volume or gives it away. A change that would have to delete it is refused.
  */
 import { undoPeriodS } from '#core/api';
 import { unlessMissing } from '#core/operations';
@@ -16,7 +16,10 @@ import { refuseHolders, refuseWriters } from './writers.ts';
 export type RevertTarget = { readonly snapshot: string } | { readonly atMs: number };
 
 const prefix = 'undo-';
-/** Undo points count against no quota, so their data is limited to so many times the volume. */
+/**
+ * Undo points count against no quota, so their data is limited to this multiple of the volume's
+ * size.
+ */
 const sizesMax = 4;
 
 export const isUndoPoint = (snapshotId: string): boolean => snapshotId.startsWith(prefix);
@@ -25,7 +28,10 @@ export const isUndoPoint = (snapshotId: string): boolean => snapshotId.startsWit
 export const listUndoPoints = async (core: VolumeCore, id: string): Promise<EngineSnapshot[]> =>
   (await core.engine.listSnapshots(id)).filter((one) => isUndoPoint(one.id));
 
-/** The IDs of a revert's undo points begin with this. Only a failed attempt leaves several. */
+/**
+ * The IDs of a revert's undo points begin with this prefix. Only a failed attempt leaves several
+ * undo points.
+ */
 export const undoPrefixOf = (revertId: string): string => `${prefix}${revertId}-`;
 
 /** Reverts at most once for the same ID. */
@@ -49,7 +55,7 @@ export async function deleteUndoPoints(core: VolumeCore, volumeId: string): Prom
     await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, id));
 }
 
-/** Before a revert. Other snapshots get one size each, since all are measured together. */
+/** Called before a revert. Other snapshots get one size each, since all are measured together. */
 export async function refuseFullUndoSpace(core: VolumeCore, volumeId: string): Promise<void> {
   const all = (await unlessMissing(core.engine.listSnapshots(volumeId))) ?? [];
   const points = all.filter(({ id }) => isUndoPoint(id));
@@ -63,7 +69,9 @@ export async function refuseFullUndoSpace(core: VolumeCore, volumeId: string): P
   });
 }
 
-/** Before a restore, a reimage or a copying retype, which delete the old content's snapshots. */
+/**
+ * Called before a restore, a reimage or a copying retype, which delete the old content's snapshots.
+ */
 export async function refuseUndoPoints(core: VolumeCore, volumeId: string): Promise<void> {
   const last = (await unlessMissing(listUndoPoints(core, volumeId)))?.at(-1);
   if (last === undefined) return;

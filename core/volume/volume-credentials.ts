@@ -11,7 +11,7 @@ import { engineIdOf } from './exports/export-rows.ts';
 import { operatorUser } from './operator/parts.ts';
 import { findRow } from './rows.ts';
 
-/** The credentials that match any of these. */
+/** The credentials that match any of these fields. */
 export interface VolumeCredentialFilter {
   readonly projectIds?: readonly string[];
   readonly volumeId?: string;
@@ -25,7 +25,7 @@ export class VolumeCredentials {
     this.core = core;
   }
 
-  /** Without a project, in all projects. */
+  /** Without a project, searches all projects. */
   async findVolume(idOrName: string, projectId: string | undefined) {
     const own = projectId === undefined ? {} : { project_id: projectId };
     const rows = [

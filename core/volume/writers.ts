@@ -3,7 +3,7 @@
  *   - The database records servers and Cinder's attachments. `refuseHolders` reads them in the
  *     transaction that acts.
  *   - The volume's own row names every other holder, since exports write without the control plane.
- *     `refuseClients` reads it for the request, and the workflow again once it has the volume.
+ *     `refuseClients` reads the row for the request, and the workflow again once it has the volume.
  */
 
 import { findRows } from '#core/state';
@@ -81,7 +81,7 @@ async function refuseServed({ db }: VolumeCore, id: string, change: Change): Pro
   if (isShare(row) && !(change === 'deleted' && termsOf(row).isStopped)) refuseShare(row, change);
 }
 
-/** Before a reservation, which refuses a volume with attachments by itself. */
+/** Called before a reservation, which refuses a volume with attachments by itself. */
 export async function refuseOtherClient(core: VolumeCore, row: VolumeRow): Promise<void> {
   refuseShare(row, 'attached');
   if (row.multiattach === 1) return;

@@ -9,7 +9,9 @@ import { badRequest, type CapacityRange, type Pairs } from '../protocol/requests
 export interface ClassParameters {
   readonly type: string | undefined;
   readonly snapshots: string | undefined;
-  /** Those of the nodes, with commas between them. Only a volume for several nodes uses them. */
+  /**
+   * The networks of the nodes, with commas between them. Only a volume for several nodes uses them.
+   */
   readonly networks: string | undefined;
   readonly isEncrypted: boolean;
   /** The scheduler hints for the limits. */
@@ -19,7 +21,7 @@ export interface ClassParameters {
 }
 
 const names = ['type', 'snapshots', 'encrypted', 'iops', 'bytesPerSecond', 'networks'];
-/** Kubernetes adds these. */
+/** Kubernetes adds the parameters with this prefix. */
 const ownPrefix = 'csi.storage.k8s.io/';
 
 /** The parameters that the user wrote. */

@@ -1,7 +1,8 @@
 /**
  * Gives a volume to one node.
  *   1. Deletes the exports and credentials of other nodes. The server answers when they are fenced.
- *   2. Creates this node's export, and takes the volume with it, unless another client has it.
+ *   2. Creates this node's export, and takes the volume with that export, unless another client has
+ *      the volume.
  *   3. Saves what an interrupted formatting may have left, since the node will discard that.
  *   4. Creates the node's credential, which can take this volume with this export, and no more.
  */
@@ -58,7 +59,7 @@ export async function publishVolume(
   return { publishContext: await issueCredential(api, request) };
 }
 
-/** Without a node, it applies to all. */
+/** Without a node, the call applies to all nodes. */
 export async function unpublishVolume(api: VolumeApi, { volumeId, nodeId }: OnNode) {
   if ((await api.find('volume', volumeId)) === undefined) return;
   const names = nodeId === '' ? (await api.exportsOf(volumeId)).map(({ name }) => name) : [nodeId];
@@ -94,7 +95,10 @@ async function reserve(api: VolumeApi, { volumeId, nodeId }: OnNode): Promise<Vo
   return created;
 }
 
-/** It cannot be told from raw data that another client has written since. */
+/**
+ * An unfinished formatting cannot be distinguished from raw data that another client has written
+ * since.
+ */
 async function saveUnfinished(api: VolumeApi, volume_id: string, exportId: string): Promise<void> {
   const { metadata: marks } = await api.getSettled('volume', volume_id);
   if (marks[usedKey] !== undefined || (marks[formattingKey] ?? exportId) === exportId) return;
@@ -111,7 +115,10 @@ async function saveUnfinished(api: VolumeApi, volume_id: string, exportId: strin
   throw operationFailed(`The snapshot ${id} before formatting could not be taken`);
 }
 
-/** A secret cannot be read again, so a repetition adds a credential. The node may have either. */
+/**
+ * A secret cannot be read again, so a repetition adds a credential. The node may have either
+ * credential.
+ */
 async function issueCredential(api: VolumeApi, { volumeId, nodeId }: OnNode) {
   const session = await api.session();
   const { nextName: name } = await credentialsOf(api, { volumeId, nodeId });

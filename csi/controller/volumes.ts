@@ -106,12 +106,15 @@ async function applyClass(api: VolumeApi, volume: Volume, parameters: ClassParam
   if (parameters.snapshots !== undefined) await api.setSchedule(volume.id, parameters.snapshots);
 }
 
-/** A snapshot of either kind is its user's once it is renamed. */
+/** A snapshot of either kind belongs to its user once it is renamed. */
 const isAutomatic = (snapshot: Snapshot | undefined) =>
   snapshot?.['pileus:scheduled'] === true ||
   (snapshot?.name === formattingSnapshotName && snapshot.metadata[formattingKey] !== undefined);
 
-/** Automatic snapshots go with the volume. The server refuses it while there is any other. */
+/**
+ * Automatic snapshots are deleted with the volume. The server refuses the deletion while there is
+ * any other snapshot.
+ */
 export async function deleteVolume(api: VolumeApi, { volumeId: id }: OfVolume): Promise<void> {
   const volume = await api.findSettled('volume', id);
   if (volume === undefined) return;

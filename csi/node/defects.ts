@@ -1,4 +1,4 @@
-/** What a staging could not repair. The condition of the staged volume shows it. */
+/** What a staging could not repair. The condition of the staged volume shows these defects. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { ifThere } from '#common';
@@ -9,7 +9,7 @@ const fileOf = ({ folder }: ExportDevice) => join(folder, 'defect');
 export const findDefect = (device: ExportDevice): string | undefined =>
   ifThere(() => fs.readFileSync(fileOf(device), 'utf8'));
 
-/** The first one stays, since it is the cause of any other. */
+/** The first defect stays, since it is the cause of any later defect. */
 export function noteDefect(device: ExportDevice, clause: string): void {
   if (findDefect(device) === undefined) fs.writeFileSync(fileOf(device), clause);
 }

@@ -1,5 +1,5 @@
 /**
- * Formats a new volume, also if the node that began it has failed.
+ * Formats a new volume, also if the node that began the formatting has failed.
  *
  * Invariant: a volume is formatted only if it has never been staged, and the gateway reports that
  * it holds no data. What another node's unfinished formatting left is in a snapshot, which the
@@ -16,7 +16,7 @@ import { formattingKey, usedKey } from '../volume-marks.ts';
 interface Formatting {
   readonly volume: Volume;
   readonly device: ExportDevice;
-  /** Of the export that the device serves. */
+  /** The ID of the export that the device serves. */
   readonly exportId: string;
   readonly wanted: FileSystemType;
 }

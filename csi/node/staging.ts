@@ -1,11 +1,11 @@
 /**
  * Connects a node to a volume.
- *   1. Takes the volume and attaches it, unless the node has a device with the present secret.
- *      That cuts off any other machine that has staged it under this node's name.
+ *   1. Takes the volume and attaches it, unless the node has a device with the present secret. That
+ *      cuts off any other machine that has staged the volume under this node's name.
  *   2. Formats a volume that was never used and holds no data, unless it is a raw device.
  *   3. Records that the volume was used.
- *   4. Checks and mounts its file system, and grows that to the volume's size.
- * Each step finds its own result again, so a killed call is continued by its repetition.
+ *   4. Checks and mounts its file system, and grows the file system to the volume's size. Each step
+ *      finds its own result again, so a killed call is continued by its repetition.
  */
 import * as fs from 'node:fs';
 import type { Logger } from '#common';
@@ -23,7 +23,7 @@ import { mountAt, mountsOf, unmount } from './mount-table.ts';
 export interface NodeParts {
   readonly api: VolumeApi;
   readonly nodeId: string;
-  /** For a capability that names none. */
+  /** For a capability that names no file system. */
   readonly fileSystem: FileSystemType;
   readonly log: Logger;
 }
@@ -61,7 +61,7 @@ async function takeIntoUse(
   mount: VolumeCapability['mount'],
 ) {
   const { api } = parts;
-  // Only once it is attached is it certain that no former node is still using it.
+  // Only once the volume is attached is it certain that no former node is still using the volume.
   const volume = await api.getSettled('volume', volumeId);
   const markUsed = async () => {
     if (volume.metadata[usedKey] === undefined) await api.mark(volumeId, usedKey);
@@ -109,7 +109,7 @@ export const notPublished = (volumeId: string) =>
     `Volume ${volumeId} is not published on this node. Scale its workload to zero and back, so that Kubernetes attaches it again`,
   );
 
-/** It needs no API, so a node that has lost a volume can always let go of it. */
+/** Unstaging needs no API, so a node that has lost a volume can always release it. */
 export async function unstageVolume({ volumeId, device, path }: Staged): Promise<void> {
   // A pod's device file would lead to the next volume that gets this number.
   const other = mountsOf(device.path).find((one) => one.path !== path);

@@ -40,7 +40,7 @@ export async function bindTarget(staged: Staged, target: Target): Promise<void> 
   else await bind(isRaw ? device : staged.path, path);
 }
 
-/** With `_netdev`, systemd unmounts it before it stops the network. */
+/** With `_netdev`, systemd unmounts the bind mount before it stops the network. */
 const bind = (source: string, path: string) =>
   runTool(['mount', '--bind', '-o', '_netdev', source, path], waiting);
 

@@ -46,7 +46,7 @@ export function whyUnsupported({ block, mount, accessMode }: VolumeCapability): 
   return undefined;
 }
 
-/** For a volume that is no share. */
+/** For a volume that is not a share. */
 export const notShared =
   'The volume is used by one node at a time. Choose ReadWriteOnce or ReadWriteOncePod';
 

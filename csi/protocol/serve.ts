@@ -31,7 +31,10 @@ const statusOfCode: Readonly<Record<string, status>> = {
   'tool-failed': status.INTERNAL,
 };
 
-/** Returns the function that stops it. Calls in progress are abandoned, and will be repeated. */
+/**
+ * Returns the function that stops the server. Calls in progress are abandoned, and will be
+ * repeated.
+ */
 export async function serve(
   socket: string,
   services: Partial<Record<ServiceName, Calls>>,

@@ -1,4 +1,4 @@
-/** The gRPC services of the `.proto` files beside this one. */
+/** The gRPC services of the `.proto` files beside this file. */
 import { join } from 'node:path';
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';

@@ -69,7 +69,7 @@ export interface Device {
   readonly state: string;
   readonly usedBytes: number;
   readonly freeBytes: number;
-  /** Includes its share of the free space of a shared file system. */
+  /** Includes the device's share of the free space of a shared file system. */
   readonly sizeBytes: number;
   readonly offline?: true;
   readonly catchingUp?: true;
@@ -139,7 +139,7 @@ export interface Health {
       readonly limitedBy: readonly string[];
     }[];
   };
-  /** Absent while it is unknown. */
+  /** Absent while the use of space is unknown. */
   readonly space?: Readonly<Record<'totalBytes' | 'savedBytes' | SpacePart, number>>;
   readonly redundancy: Readonly<Record<'partitions' | 'degraded' | 'unavailable', number>> & {
     readonly repair: {
@@ -181,7 +181,7 @@ export async function callWithTimeout<T>(path: string, limitMs: number): Promise
   const signal = AbortSignal.timeout(limitMs);
   try {
     return await call<T>(path, { signal }).catch((error: unknown) => {
-      // The controller died during the request. The member answers the next one itself.
+      // The controller died during the request. The member answers the next request itself.
       if (hasStatus(error, 502)) return call<T>(path, { signal });
       throw error;
     });

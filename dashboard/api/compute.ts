@@ -36,7 +36,7 @@ export interface Server extends Named {
   /** Only for a soft-deleted server. */
   readonly 'pileus:restorable_until'?: string;
   readonly 'OS-EXT-SRV-ATTR:host'?: string | null;
-  /** Absent for QEMU, which has all of them. */
+  /** Absent for QEMU, which has all capabilities. */
   readonly 'pileus:capabilities'?: readonly string[];
   /** Absent for QEMU. */
   readonly 'pileus:driver'?: string;
@@ -91,7 +91,7 @@ export const servers = new Collection<Server>(
   unlessStorageOnly(() => listServers('', { after: undefined, limit: 1_000, order: undefined })),
 );
 
-/** For an administrator, those of all projects. */
+/** For an administrator, the servers of all projects. */
 export async function serversOfImage(image: string): Promise<readonly Named[]> {
   const query = new URLSearchParams({ image, ...(isOperator() && { all_tenants: '1' }) });
   return (await callCompute<{ servers: readonly Named[] }>('GET', `/servers?${query}`)).servers;

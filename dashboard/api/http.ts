@@ -30,7 +30,7 @@ export class Problem extends Error {
   }
 }
 
-/** A server's error response. `textOf` words it from its code and facts. */
+/** A server's error response. `textOf` builds the message from its code and facts. */
 export class Refusal extends Problem {}
 
 export const hasStatus = (error: unknown, status: number): boolean =>
@@ -59,7 +59,9 @@ for (const type of ['pointerdown', 'keydown'])
     lastWork = Date.now();
   });
 
-/** Binds the session to this origin, so that a cookie from another port of the host is none. */
+/**
+ * Binds the session to this origin, so that a cookie from another port of the host is not accepted.
+ */
 export function sessionKey(): string {
   const stored = localStorage.getItem('session-key');
   const key = stored ?? newKey();
@@ -141,7 +143,7 @@ export function fetchChecked(path: string, options: Call = {}): Promise<Response
 const refusal = 'X-Pileus-Refusal';
 const objectStore = /^\/api\/(s3|object-store)\//;
 
-/** The keys of creations whose outcome is unknown, so that submitting again repeats none. */
+/** The keys of creations whose outcome is unknown, so that submitting again repeats no creation. */
 const unanswered = new Map<string, string>();
 
 /** What a lost request has created may be what is deleted, and must then be created again. */
@@ -162,7 +164,7 @@ async function sendChecked(path: string, options: Call): Promise<Response> {
     method,
     keepalive,
     signal: options.signal ?? null,
-    // A cached range of an older version could be combined with the current one.
+    // A cached range of an older version could be combined with the current version.
     cache: 'no-store',
     headers: {
       // Background reloads must not extend the session.

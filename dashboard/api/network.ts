@@ -64,7 +64,7 @@ export async function listNetworking<T>(
   return answer[kind.replaceAll('-', '_')] ?? [];
 }
 
-/** The project's own networks, then shared and external ones. */
+/** The project's own networks, then shared and external networks. */
 export const networks = new Collection<Network>(async () =>
   (await listNetworking<Network>('networks', {}))
     .filter(
@@ -116,7 +116,7 @@ export const closedVersions = (group: SecurityGroup, port: number): readonly str
     ),
   );
 
-/** One request, so that it is opened for both IP versions or for neither. */
+/** One request, so that the port is opened for both IP versions or for neither. */
 export async function openPort(group: SecurityGroup, port: number): Promise<void> {
   const security_group_rules = closedVersions(group, port).map((ethertype) => ({
     security_group_id: group.id,
@@ -145,7 +145,7 @@ export const allocateFloatingIp = (network: string, port?: string): Promise<unkn
     body: { floatingip: { floating_network_id: network, port_id: port } },
   });
 
-/** A null port disassociates it. */
+/** A null port disassociates the floating IP. */
 export const associateFloatingIp = (id: string, port: string | null): Promise<unknown> =>
   call(`${networkApi}/floatingips/${id}`, {
     method: 'PUT',

@@ -49,11 +49,14 @@ acceptedRequest.subscribe((id) => {
 const dayMs = 86_400_000;
 const requestsMax = 50;
 
-/** The failures of the last day, also while they are rolled back. A parent reports its child's. */
+/**
+ * The failures of the last day, also while they are rolled back. A parent reports its child's
+ * failure.
+ */
 export const failedOperations = new Collection<Operation>(async () => {
   const created_us = `gt:${(Date.now() - dayMs) * 1_000}`;
   const query = { state: 'in:failed,undoing', created_us, limit: '100' };
-  // An operator also changes resources of other projects, and of none.
+  // An operator also changes resources of other projects, and resources without a project.
   const ids = isOperator() ? requested.newest(requestsMax) : [];
   const [own, others] = await Promise.all([
     list(query),

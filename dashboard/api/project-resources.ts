@@ -26,7 +26,7 @@ export async function resourcesOf(project: string) {
   };
 }
 
-/** Only the audit log keeps their names. */
+/** Only the audit log keeps the names of deleted projects and users. */
 const deletedOf = (kind: 'project' | 'user') =>
   new Collection<Named>(async () => {
     const path = `/api/control/v1/audit?action=identity:delete_${kind}&failed=false&limit=1000`;

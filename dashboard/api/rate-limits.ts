@@ -33,10 +33,10 @@ export async function rateLimitsOf(project: string): Promise<RateLimits | undefi
   return limits;
 }
 
-/** Null removes a limit, and undefined keeps it. */
+/** Null removes a limit, and undefined keeps the limit. */
 export type RateChange = Readonly<Record<keyof Rates, number | null | undefined>>;
 
-/** By the call of `pileus quota`, since Swift's header replaces the limits of all buckets. */
+/** Uses the call of `pileus quota`, since Swift's header replaces the limits of all buckets. */
 export async function setRates(
   project: string,
   bucket: string,

@@ -1,4 +1,7 @@
-/** Enrolment and removal of the own second factor. The password authenticates, not the session. */
+/**
+ * Enrolment and removal of the user's own second factor. The password authenticates, not the
+ * session.
+ */
 import { call } from './http.ts';
 
 export interface Owner {

@@ -75,8 +75,8 @@ async function removeEgress(group: SecurityGroup): Promise<void> {
 }
 
 /**
- * Servers share a group. One whose owner has changed what it admits keeps
- * its rules for its servers, and new ones get the next name.
+ * Servers share a group. A group whose owner has changed what it admits keeps its rules for its
+ * servers, and new servers get a group with the next name.
  */
 export function sshGroupAmong(groups: readonly SecurityGroup[]): { name: string; exists: boolean } {
   const base = groups.find((one) => one.name === 'default');
@@ -88,7 +88,7 @@ export function sshGroupAmong(groups: readonly SecurityGroup[]): { name: string;
   }
 }
 
-/** Returns its name. */
+/** Returns the group's name. */
 export async function ensureSshGroup(): Promise<string> {
   const { name, exists } = sshGroupAmong(await listNetworking<SecurityGroup>('security-groups'));
   if (exists) return name;

@@ -6,7 +6,9 @@ import { w } from '../i18n/index.ts';
 import type { Named } from '../live/collection.ts';
 import { call, isLocked, Problem, requestsSettled, unless } from './http.ts';
 
-/** A kind of work that a role may be denied. The server derives them from its policy rules. */
+/**
+ * A kind of work that a role may be denied. The server derives the abilities from its policy rules.
+ */
 export type Ability =
   | 'buckets'
   | 'volumes'
@@ -156,10 +158,10 @@ export async function changeProject(project_id: string): Promise<void> {
   location.assign('/');
 }
 
-/** If it fails, the session and its pages remain. */
+/** If the log-out fails, the session and its pages remain. */
 export async function logOut(): Promise<void> {
   const session = currentSession.value;
-  // Unmounts the pages first, so that none sends a request with the revoked token.
+  // Unmounts the pages first, so that no page sends a request with the revoked token.
   currentSession.value = undefined;
   await requestsSettled();
   try {

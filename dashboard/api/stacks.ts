@@ -39,7 +39,7 @@ interface ApiRecord {
 export const callOrchestration = <T>(path: string, options: Call = {}): Promise<T> =>
   call<T>(`/api/orchestration/v1/${sessionIdOf('project')}${path}`, options);
 
-/** A stack's URL needs both. */
+/** A stack's URL needs both the name and the ID. */
 export type StackRef = Pick<Stack, 'id' | 'name'>;
 
 export const pathOf = ({ name, id }: StackRef): string =>
@@ -78,14 +78,14 @@ const descriptionOf = (description: string): string =>
   /^No description( given)?$/.test(description) ? '' : description;
 
 export interface Resource {
-  /** Its name in the template. */
+  /** The resource's name in the template. */
   readonly id: string;
   readonly type: string;
   readonly status: string;
   readonly reason: string;
-  /** Its ID in the service that owns it. */
+  /** The resource's ID in the service that owns it. */
   readonly physicalId: string;
-  /** The names of its dependencies. */
+  /** The names of the resource's dependencies. */
   readonly needs: readonly string[];
   readonly within: StackRef | undefined;
 }

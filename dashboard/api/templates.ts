@@ -13,17 +13,17 @@ export const parametersOf = async (input: StackInput): Promise<Parameters> =>
 export type Effect = 'create' | 'update' | 'replace' | 'delete';
 
 export interface DataLoss {
-  /** Prefixed with the nested stacks that contain it. */
+  /** Prefixed with the nested stacks that contain the resource. */
   readonly resource: string;
   readonly certain: boolean;
-  /** 0 if it cannot be restored. */
+  /** 0 if the resource cannot be restored. */
   readonly restorable_seconds: number;
 }
 
 export interface PropertyChange {
   readonly property: string;
   readonly before: unknown;
-  /** Missing if it is known only after the update. */
+  /** Missing if the value is known only after the update. */
   readonly after?: unknown;
   readonly replaces: boolean;
 }

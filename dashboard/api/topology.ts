@@ -52,7 +52,7 @@ interface NetworkSpec {
   readonly dns: readonly string[];
   readonly name: string;
   readonly cidr: string;
-  /** The external network of its router. */
+  /** The external network of the network's router. */
   readonly outer: string | undefined;
 }
 

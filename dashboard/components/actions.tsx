@@ -28,7 +28,7 @@ export function useOffered(): (actions: ActionList) => readonly Action[] {
   return (actions) => actions.filter((action) => action !== false).filter(isOffered);
 }
 
-/** Deletes after a delay in which it can be undone. */
+/** Deletes after a delay in which the deletion can be undone. */
 export const deleteAction = (
   resource: Named,
   remove: (id: string, keepalive: boolean) => Promise<unknown>,

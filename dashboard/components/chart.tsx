@@ -19,7 +19,7 @@ export interface ChartData {
   readonly showsErrors?: boolean;
 }
 
-/** Pairs times in seconds with their values, and leaves out the missing ones. */
+/** Pairs times in seconds with their values, and leaves out the missing values. */
 export const pointsOf = (times: readonly number[], values: readonly (number | null)[]): Point[] =>
   times.flatMap((time, at) => {
     const value = values[at];

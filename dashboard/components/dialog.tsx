@@ -8,7 +8,7 @@ import { currentLocation, replace, withQuery } from '../routes.ts';
 import { Icon } from './icon.tsx';
 import { dialogs, Toasts } from './toasts.tsx';
 
-/** Closes the enclosing dialog. Without it, a dialog cannot be dismissed. */
+/** Closes the enclosing dialog. Without this context, a dialog cannot be dismissed. */
 export const CloseDialog = createContext<(() => void) | undefined>(undefined);
 const opened = signal<readonly { readonly id: number; readonly dialog: ComponentChildren }[]>([]);
 let lastId = 0;

@@ -8,7 +8,7 @@ export interface NodePosition {
   readonly y: number;
 }
 
-/** Places each node as near to its preferred height as the one above allows. */
+/** Places each node as near to its preferred height as the node above allows. */
 export function spaceApart(
   preferred: readonly (readonly [id: string, y: number])[],
 ): readonly (readonly [id: string, y: number])[] {

@@ -27,7 +27,7 @@ async function gather(entry: FileSystemEntry, into: Dropped[]): Promise<void> {
   if (!isFolder(entry)) return;
   const reader = entry.createReader();
   for (;;) {
-    // A folder is read in batches, until one is empty.
+    // A folder is read in batches, until a batch is empty.
     const part = await new Promise<FileSystemEntry[]>((resolve, reject) =>
       reader.readEntries(resolve, reject),
     );

@@ -31,8 +31,8 @@ interface Bound<T> {
 }
 
 /**
- * A form's values, and a function that binds one to a field. Unedited ones follow `defaults`.
- * A form that edits something sends only `changed`, since others may have changed the rest.
+ * A form's values, and a function that binds a value to a field. Unedited values follow `defaults`.
+ * A form that edits something sends only `changed`, since other users may have changed the rest.
  */
 export function useFields<T extends object>(
   defaults: T,
@@ -73,10 +73,12 @@ export function useSwitches(
 
 export interface Labelled extends Bound<string> {
   readonly label: string;
-  /** What to enter, or what it decides. */
+  /** What to enter, or what the value decides. */
   readonly hint: string;
   readonly required?: boolean;
-  /** What is wrong with the value. It blocks the form, and is shown at the attempt to submit. */
+  /**
+   * What is wrong with the value. A problem blocks the form, and is shown at the attempt to submit.
+   */
   readonly problem?: string | undefined;
 }
 

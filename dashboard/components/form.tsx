@@ -59,7 +59,7 @@ export function Form({
   };
   const error = failure.value;
   const isOffered = useIsOffered()({});
-  // An inline form only adds something. Another one also shows what is set.
+  // An inline form only adds something. Any other form also shows what is set.
   if (!isOffered)
     return isInline ? null : (
       <fieldset class="stack" disabled>

@@ -29,7 +29,7 @@ const lists: Readonly<Record<string, string>> = {
   order: 'secrets',
 };
 
-/** The resource's own page already gives the cause of these. */
+/** The resource's own page already gives the cause of these failures. */
 const explained = ['server.create', 'stack.converge'];
 
 function belongsHere(operation: Operation): boolean {

@@ -129,7 +129,7 @@ export const Tabs = ({ labels, current, hrefOf }: TabsProps) => (
   </div>
 );
 
-/** Labelled values. Empty ones are left out. */
+/** Labelled values. Empty values are left out. */
 export const DetailList = ({
   of,
 }: {

@@ -9,7 +9,7 @@ interface Selection<T> {
   has(row: T): boolean;
   /** For rows that are loaded. */
   set(rows: readonly T[], isSelected: boolean): void;
-  /** Selects all that match the filter. Undefined if they are selected. */
+  /** Selects all rows that match the filter. Undefined if they are all selected already. */
   readonly extend: (() => Promise<void>) | undefined;
   clear(): void;
 }
@@ -35,7 +35,7 @@ export function useSelection<T extends { readonly id: string }>(
     const isGone = isComplete || (one.batch === batch && !paging?.isLoading);
     return fresh.get(id) ?? (isGone ? [] : one.row);
   });
-  // A row that later takes the ID of one that is gone, as objects do, was never selected.
+  // A row that later takes the ID of a row that is gone, as objects do, was never selected.
   useLayoutEffect(() => {
     if (rows.length === byId.size) return;
     const present = new Set(rows.map(({ id }) => id));

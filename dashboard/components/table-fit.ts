@@ -4,7 +4,7 @@ import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { isPhone } from './actions.tsx';
 
-/** `table.css` defines them. As `cards`, each row wraps, so any content fits. */
+/** `table.css` defines these layouts. As `cards`, each row wraps, so any content fits. */
 const layouts = ['wide', 'compact', 'tight'] as const;
 /** A higher row has a text that is squeezed into a narrow column. */
 const rowHeightMax = 200;

@@ -93,7 +93,7 @@ export function runWithUndo(
   waiting.add(now);
 }
 
-/** The open dialogs, topmost last. Toasts must render inside that one to be visible. */
+/** The open dialogs, topmost last. Toasts must render inside the topmost dialog to be visible. */
 export const dialogs = signal<readonly string[]>([]);
 
 interface NotesProps {

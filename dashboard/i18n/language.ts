@@ -1,7 +1,7 @@
-/** The language: the user's choice, or else the browser's first supported one. */
+/** The language: the user's choice, or else the browser's first supported language. */
 const remembered = 'language';
 
-/** Each in its own language. */
+/** Each name is in its own language. */
 export const languages = { en: 'English', de: 'Deutsch', ar: 'العربية' } as const;
 export type Language = keyof typeof languages;
 

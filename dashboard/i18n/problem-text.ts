@@ -25,7 +25,7 @@ export const failureText = ({
   readonly message: string;
 }): string => own(words.codes, code) ?? quoted(message);
 
-/** The direction marks stay outside the quotes, so that a copied command has none. */
+/** The direction marks stay outside the quotes, so that a copied command contains no marks. */
 export const quoted = (message: string): string =>
   words.reported(isRightToLeft ? `\u2066“${message}”\u2069` : `“${message}”`);
 

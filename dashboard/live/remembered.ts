@@ -1,4 +1,4 @@
-/** A set of IDs that the browser keeps across reloads. It forgets the oldest ones. */
+/** A set of IDs that the browser keeps across reloads. It forgets the oldest IDs. */
 import { signal } from '@preact/signals';
 
 const idsMax = 200;
@@ -16,7 +16,7 @@ export function rememberedIds(key: string): RememberedIds {
     has: (id) => id !== null && ids.value.includes(id),
     newest: (count) => ids.peek().slice(-count),
     add(id) {
-      // Another window may have added some.
+      // Another window may have added IDs.
       const all = [...read(), id].slice(-idsMax);
       localStorage.setItem(key, all.join(' '));
       ids.value = all;

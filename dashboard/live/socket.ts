@@ -6,7 +6,7 @@ import { checkSession, currentSession } from '../api/session.ts';
 import { backoffMs } from '../backoff.ts';
 import { touchAll } from './collection.ts';
 
-/** False from a lost connection until the next one is open. */
+/** False from a lost connection until the next connection is open. */
 export const isLive = signal(true);
 
 const reconnectBackoff = { firstMs: 1_000, maxMs: 15_000 };

@@ -59,7 +59,7 @@ export interface Route {
   readonly label: string;
   readonly icon: IconName;
   readonly show: (rest: readonly string[]) => ComponentChildren;
-  /** What its buttons and forms need, unless they say otherwise. */
+  /** What the page's buttons and forms need, unless they say otherwise. */
   readonly needs?: Ability;
   /** The label of the form at `?new`. */
   readonly create?: string;

@@ -29,7 +29,7 @@ export function TransferPanel() {
   );
 }
 
-/** Also those that an earlier tab has started. */
+/** Includes the tasks that an earlier tab has started. */
 function useOwnTasks(): readonly ObjectTask[] {
   const project = currentSession.value?.project?.id;
   useEffect(() => {

@@ -47,7 +47,7 @@ export class Transfer {
     );
   }
 
-  /** Runs a failed transfer again, or lets one in conflict replace the object. */
+  /** Runs a failed transfer again, or lets a transfer in conflict replace the object. */
   retry(): void {
     this.overwrite ||= this.state.value === 'conflict';
     this.state.value = 'queued';

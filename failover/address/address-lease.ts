@@ -4,7 +4,7 @@
  *
  *  1. A member that could hold the address says so in its answers.
  *  2. Each member chooses the present holder, or else the first such candidate. It gives that
- *     member its vote in every answer, and promises to vote for no other for `promiseMs`.
+ *     member its vote in every answer, and promises to vote for no other member for `promiseMs`.
  *  3. With the votes of a quorum, the candidate may have the address until `leaseMs` after it sent
  *     those heartbeats. The kernel enforces that, also when this process is frozen.
  *  4. A member that has given the address up says so, which ends the promises to it at once.
@@ -26,7 +26,10 @@ export interface LeaseParts {
 }
 
 interface LeaseReport {
-  /** `released`: it does not have the address, and uses no vote that it has asked for so far. */
+  /**
+   * `released`: the member does not have the address, and uses no vote that it has asked for so
+   * far.
+   */
   readonly claim: 'holder' | 'candidate' | 'none' | 'released';
   readonly votesForCaller: boolean;
 }
@@ -34,7 +37,10 @@ interface LeaseReport {
 const leaseMs = 2_500;
 /** The difference covers the kernel's coarse timer, and clocks that run at different rates. */
 const promiseMs = 3_000;
-/** A holder whose lease has just lapsed is still preferred, since the votes are promised to it. */
+/**
+ * A holder whose lease has just lapsed is still preferred, since the votes are promised to that
+ * holder.
+ */
 const incumbentMs = 1_000;
 /** The kernel counts lifetimes in whole seconds. */
 const lifetimesSeconds = [2, 1];
@@ -48,7 +54,7 @@ export class AddressLease {
   private readonly parts: LeaseParts;
   private readonly self: string;
   private readonly startedMs: number;
-  /** Both by member, with the time at which the heartbeat was sent. */
+  /** Both maps are keyed by member, with the time at which the heartbeat was sent. */
   private readonly claims = new Map<string, { claim: LeaseReport['claim']; sentMs: number }>();
   private readonly votes = new Map<string, number>();
   private promise: { readonly to: string | undefined; readonly atMs: number } | undefined;
@@ -75,7 +81,9 @@ export class AddressLease {
     return this.nowMs() < this.expiresMs;
   }
 
-  /** Begins or extends the lease if it can, and returns the lifetime that the address now gets. */
+  /**
+   * Begins or extends the lease if possible, and returns the lifetime that the address now gets.
+   */
   renew(): number | undefined {
     const { peers } = this.parts;
     const nowMs = this.nowMs();
@@ -96,7 +104,7 @@ export class AddressLease {
     return seconds;
   }
 
-  /** Called when the address is off the interface, and this member is no candidate. */
+  /** Called when the address is off the interface, and this member is not a candidate. */
   release(): void {
     this.expiresMs = never;
     if (this.promise?.to === this.self) this.promise = undefined;
@@ -152,7 +160,9 @@ export class AddressLease {
     return (first('holder') ?? first('candidate'))?.name;
   }
 
-  /** A quorum of new voters need not overlap with one that gave a lease under the former ones. */
+  /**
+   * A quorum of new voters need not overlap with a quorum of the former voters that gave a lease.
+   */
   private areVotersSettled(): boolean {
     const { voters, formerVoters } = this.parts.peers.verdict().electorate;
     const names = `${voters} ${formerVoters}`;

@@ -11,7 +11,7 @@ export interface AddressPlan {
 export interface AddressPlanInput {
   readonly address: string;
   readonly member: string;
-  /** Those that are up and have a carrier. */
+  /** The interfaces that are up and have a carrier. */
   readonly interfaces: NodeJS.Dict<
     readonly Pick<NetworkInterfaceInfo, 'address' | 'netmask' | 'family' | 'internal' | 'mac'>[]
   >;

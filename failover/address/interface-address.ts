@@ -88,7 +88,7 @@ export function openInterfaceAddress(member: string, address: string): Interface
       const to = Buffer.concat([hex('11000806'), words(index), hex('00000006ffffffffffff0000')]);
       withSocket(family.packet, (fd) => {
         if (Number(sendTo(fd, arp, arp.length, 0, to, to.length)) >= 0) return;
-        // A full queue drops this announcement, and the next one follows in a second.
+        // A full queue drops this announcement, and the next announcement follows in a second.
         const errno = koffi.errno();
         if (![constants.errno.ENOBUFS, constants.errno.EAGAIN].includes(errno))
           throw refusal(errno);

@@ -3,7 +3,7 @@
  * reply sends nothing, and would never learn of the failure.
  *   1. The holder lists its connections in heartbeats.
  *   2. The next holder sends each client "tickle ACKs", whose sequence numbers are wrong.
- *   3. The client answers with the right one, and the new holder's kernel with a reset.
+ *   3. The client answers with the right sequence number, and the new holder's kernel with a reset.
  */
 import type { ClientConnection } from '#membership/members/member-interfaces';
 import type { HeartbeatReports } from '#membership/members/mesh/heartbeat-reports';
@@ -13,8 +13,8 @@ const recordBytes = 8;
 const tcpProtocol = 6;
 /**
  * Linux's connection tracking marks a packet as invalid if its sequence or acknowledgement number
- * is ahead of the connection, and from 6.1 on lets one pass that is behind. Numbers wrap, so one of
- * these two is always behind, and one of their four pairs passes a stateful firewall.
+ * is ahead of the connection, and from 6.1 on passes a packet that is behind. Numbers wrap, so one
+ * of these two numbers is always behind, and one of their four pairs passes a stateful firewall.
  */
 const halves = [0, 2 ** 31];
 const numberPairs = halves.flatMap((sequence) => halves.map((ack) => ({ sequence, ack })));
@@ -23,7 +23,10 @@ export class StrandedClients {
   /** Each member's last report of any connection. */
   private readonly reported = new Map<string, Uint8Array>();
 
-  /** What this member had when it last stepped down, since it may be the next holder too. */
+  /**
+   * The connections that this member had when it last stepped down, since it may be the next holder
+   * too.
+   */
   private dropped: Uint8Array | undefined;
   private readonly own: () => Iterable<ClientConnection>;
 
@@ -32,13 +35,13 @@ export class StrandedClients {
     reports.add<Uint8Array | undefined>('virtual-ip-clients', {
       write: () => this.ownRecords(),
       read: (member, report) => {
-        // A holder that steps down reports none, but its resets may have come too late.
+        // A holder that steps down reports no connections, but its resets may have come too late.
         if (report !== undefined) this.reported.set(member, Buffer.from(report));
       },
     });
   }
 
-  /** Call it before this member drops its connections. */
+  /** Call this before this member drops its connections. */
   rememberOwn(): void {
     this.dropped = this.ownRecords() ?? this.dropped;
   }

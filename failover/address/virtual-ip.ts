@@ -16,7 +16,7 @@ export const virtualIpKey = 'virtual-ip';
 
 const tickMs = 500;
 const backoff = { firstMs: tickMs, maxMs: 10_000 };
-/** Repeated, because a client that was cut off has missed the first one. */
+/** Repeated, because a client that was cut off has missed the first announcement. */
 const announceEveryMs = 1_000;
 /** How many announcements of a new holder are followed by tickle ACKs, which can be lost. */
 const ticklesMax = 10;
@@ -69,7 +69,7 @@ export class VirtualIp {
     this.wake();
     await this.running;
     await this.withdraw();
-    // The others learn of the release with their next heartbeat.
+    // The other members learn of the release with their next heartbeat.
     if (wasSet) await this.clock.sleep(tickMs);
   }
 

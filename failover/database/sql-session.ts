@@ -16,7 +16,7 @@ export class SqlSession {
       connectionTimeoutMillis: timeoutMs,
       query_timeout: timeoutMs,
     });
-    // An idle connection was lost; the next statement opens another.
+    // An idle connection was lost; the next statement opens a new connection.
     this.pool.on('error', () => {});
   }
 

@@ -14,7 +14,7 @@ export function removeSqlite(path: string): void {
   for (const suffix of suffixes) fs.rmSync(path + suffix, { force: true });
 }
 
-/** Renames the file to `PATH.old`, replacing an earlier one. */
+/** Renames the file to `PATH.old`, replacing an earlier file of that name. */
 export function retireSqlite(path: string): void {
   if (fs.existsSync(path)) removeSqlite(`${path}.old`);
   for (const suffix of suffixes)

@@ -3,7 +3,7 @@
  *
  *  1. The election confirms this member, for `holdMs` from the time of the request.
  *  2. The member commits a new term, and leads under it.
- *  3. It resigns when it loses or its confirmation expires, before another member can win.
+ *  3. The member resigns when it loses or its confirmation expires, before another member can win.
  */
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import type { Leadership } from '#membership/members/member-interfaces';

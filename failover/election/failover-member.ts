@@ -26,6 +26,8 @@ export interface FailoverMember
   readonly membership: Pick<MemberContext['membership'], 'map'>;
   readonly cluster: Pick<MemberContext['cluster'], 'tables'>;
   readonly guard: Pick<RollbackGuard, 'wait' | 'hasLostVotes' | 'facts'>;
-  /** The program behind `managed/copier.ts`. It is in `server/`, which has every schema. */
+  /**
+   * The program behind `managed/copier.ts`. The program is in `server/`, which has every schema.
+   */
   readonly copierProgram: URL;
 }

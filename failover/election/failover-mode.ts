@@ -55,11 +55,13 @@ export interface FailoverMode {
   status(): ModeStatus;
   /** This member's own problems. */
   problems(): readonly string[];
-  /** On the controller. Resolves when the handover has begun; the successor may not serve yet. */
+  /**
+   * Runs on the controller. Resolves when the handover has begun; the successor may not serve yet.
+   */
   handOver(to: string): Promise<void>;
   /** On the controller: writes the database as a SQLite file. */
   exportTo?(path: string): Promise<void>;
-  /** On the controller: true once the database's own CA is the one of that rotation. */
+  /** On the controller: true once the database's own CA belongs to that rotation. */
   replaceCa?(rotation: number): Promise<boolean>;
   /** Makes this member the controller. Absent where the database holds the election. */
   takeOver?(): Promise<void>;

@@ -20,7 +20,7 @@ const reasons = {
 type Reason = keyof typeof reasons;
 
 const failedStartsMax = 3;
-/** Keeps a fault that follows the controller from moving it all the time. */
+/** Keeps a fault that follows the controller from moving the role all the time. */
 const pauseMs = 30_000;
 const pauseAfterFailedStartsMs = 120_000;
 
@@ -50,7 +50,7 @@ export class StepDown {
   private findDue(): { readonly reason: Reason; readonly to: string } | undefined {
     const { peers, shared } = this.member;
     const verdict = peers.verdict();
-    // The others replace a controller that is cut off.
+    // The other members replace a controller that is cut off.
     if (!isConnected(verdict, peers.self.name)) return undefined;
     for (const to of listSuccessors(this.member)) {
       const departs = findMember(verdict, to)?.isLeaving || to === findOutOfService(shared);

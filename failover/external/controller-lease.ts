@@ -17,7 +17,7 @@ export class ControllerLease {
     this.holder = holder;
   }
 
-  /** Renews this member's lease, or takes one that has expired. */
+  /** Renews this member's lease, or takes a lease that has expired. */
   async acquire(): Promise<boolean> {
     if (!this.isCreated)
       await this.session.query(

@@ -1,4 +1,7 @@
-/** Failover with an external PostgreSQL (`state.url`): the controller holds a lease in it. */
+/**
+ * Failover with an external PostgreSQL (`state.url`): the controller holds a lease in that
+ * database.
+ */
 import { ifReachable, repeat } from '#common';
 import { isConnected, stateIn } from '#membership/members/liveness/verdict';
 import { eligibleSuccessors, reachableSuccessors } from '#membership/members/voters';

@@ -6,7 +6,8 @@
  *  3. Patroni elects a primary, as after a restart of all members.
  *
  * The generation stays, so no replica loses its data. Until a member has restarted, it is
- * partitioned from those that have, which etcd and synchronous replication tolerate.
+ * partitioned from the members that have restarted, which etcd and synchronous replication
+ * tolerate.
  */
 import { Failure } from '#common';
 import { createCa } from '#wire';
@@ -41,7 +42,7 @@ export async function publishNewCa(
     random,
     validDays: certificateValidDays,
   });
-  // No request is in flight when the standbys stop, so none is left with an unknown outcome.
+  // No request is in flight when the standbys stop, so no request is left with an unknown outcome.
   await leadership.whileStopped(() =>
     shared.set(planKey, { ...plan, authority, rotation }, 'as-controller'),
   );

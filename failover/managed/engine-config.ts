@@ -15,7 +15,7 @@ export interface EngineConfigInput {
 }
 
 export const certificateName = 'database';
-/** It holds the key too, so that both are replaced at once. */
+/** This file holds the key too, so that both are replaced at once. */
 export const peerCertificateFile = 'peer.pem';
 
 const tlsFiles = (files: EngineFolder) => ({
@@ -24,7 +24,7 @@ const tlsFiles = (files: EngineFolder) => ({
   key: files.inner('member.key'),
 });
 
-/** Uses environment variables, because etcd ignores unknown ones but rejects unknown flags. */
+/** Uses environment variables, because etcd ignores unknown variables but rejects unknown flags. */
 export function etcdEnvironment(
   { plan, self, address, files, isFounder }: EngineConfigInput,
   { name, proxy }: { readonly name: string; readonly proxy: string | undefined },
@@ -47,10 +47,10 @@ export function etcdEnvironment(
     ETCD_KEY_FILE: key,
     ETCD_PEER_CLIENT_CERT_AUTH: 'true',
     ETCD_PEER_TRUSTED_CA_FILE: ca,
-    // etcd reads it for each connection.
+    // etcd reads this file for each connection.
     ETCD_PEER_CERT_FILE: files.inner(peerCertificateFile),
     ETCD_PEER_KEY_FILE: files.inner(peerCertificateFile),
-    // Its JSON gateway connects to its own client port.
+    // etcd's JSON gateway connects to its own client port.
     ...(proxy !== undefined && { HTTPS_PROXY: proxy, NO_PROXY: endpointOf(bound, 'etcd') }),
     // A machine may connect from any of its addresses. Its certificate is still verified.
     ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: 'true',
@@ -87,8 +87,8 @@ const bootstrap = {
 };
 
 /**
- * Patroni gets a single etcd endpoint, the local one unless this member is the spare. A watch on an
- * unresponsive etcd would delay the promotion.
+ * Patroni gets a single etcd endpoint, the local endpoint unless this member is the spare. A watch
+ * on an unresponsive etcd would delay the promotion.
  */
 export function patroniConfig(
   { self, address, files, isFounder }: EngineConfigInput,

@@ -85,7 +85,7 @@ export class EngineFolder {
     if (this.owner !== undefined) fs.chownSync(this.path(name), this.owner.uid, this.owner.gid);
   }
 
-  /** Renames a directory to `NAME.old`, replacing an earlier one. */
+  /** Renames a directory to `NAME.old`, replacing an earlier directory of that name. */
   async retire(...parts: string[]): Promise<void> {
     const path = this.path(...parts);
     if (!fs.existsSync(path)) return;

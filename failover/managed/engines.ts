@@ -249,7 +249,9 @@ export class DatabaseEngines {
     return stateIn(verdict, peers.self.name) === 'unfit' && nowMs - this.ledMs < lastResortMs;
   }
 
-  /** Probes only with a quorum, because without one a freshly started daemon does not respond. */
+  /**
+   * Probes only with a quorum, because without a quorum a freshly started daemon does not respond.
+   */
   private async killIfHung(): Promise<void> {
     const { peers, context } = this.member;
     if (context.clock.monotonicMs() - this.probedMs < probeEveryMs) return;

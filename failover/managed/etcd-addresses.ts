@@ -1,7 +1,7 @@
 /**
  * etcd's peer URLs after members have moved (membership/members/DESIGN.md). The URLs are part of
- * its Raft state, so only a quorum can change them. Until then, `peer-proxy.ts` leads each to its
- * member's address.
+ * its Raft state, so only a quorum can change them. Until then, `peer-proxy.ts` leads each URL to
+ * its member's address.
  */
 import {
   type AddressedMember,
@@ -13,7 +13,10 @@ import {
 
 type Plan = Pick<ManagedDatabasePlan, 'etcd'>;
 
-/** An address that only the proxy resolves (RFC 6761), for a member whose old one another needs. */
+/**
+ * An address that only the proxy resolves (RFC 6761), for a member whose old address another member
+ * needs.
+ */
 export const parkedAddress = ({ id }: Pick<AddressedMember, 'id'>) => ({
   host: `${id}.moved.invalid`,
   portBase: 8080,
@@ -22,7 +25,7 @@ export const parkedAddress = ({ id }: Pick<AddressedMember, 'id'>) => ({
 export const hasOutdatedUrl = ({ etcd }: Plan, member: AddressedMember): boolean =>
   (findEtcdMember(etcd, member)?.url ?? urlOf(member, 'etcdPeer')) !== urlOf(member, 'etcdPeer');
 
-/** Whether etcd still knows another member at this one's address. */
+/** Whether etcd still knows another member at this member's address. */
 export const isAtUrlOfAnother = ({ etcd }: Plan, member: AddressedMember): boolean =>
   etcd.some((one) => one.url === urlOf(member, 'etcdPeer') && one !== findEtcdMember(etcd, member));
 
@@ -40,7 +43,7 @@ export function findPeerAt<T extends AddressedMember>(
 
 /**
  * The names in a member's peer certificate. Raft does not check whom a message is for, so a member
- * must not pass for the one whose address it has taken.
+ * must not pass for the member whose address it has taken.
  */
 export function peerNames(plan: Plan, self: AddressedMember): string[] {
   const url = findEtcdMember(plan.etcd, self)?.url;
@@ -72,7 +75,9 @@ export function withMemberIds<T extends EtcdMember>(
   });
 }
 
-/** The next change of a peer URL. Two members cannot share one, so in a swap one is parked. */
+/**
+ * The next change of a peer URL. Two members cannot share a URL, so in a swap one member is parked.
+ */
 export function planEtcdMove<T extends EtcdMember>(
   listed: readonly T[],
   reachable: readonly AddressedMember[],

@@ -23,7 +23,10 @@ import {
 
 type InstalledPrograms = Awaited<ReturnType<typeof findPrograms>>;
 
-/** Where pyOpenSSL is installed, the client uses it, and then cannot connect without `idna`. */
+/**
+ * Where pyOpenSSL is installed, the client uses that library, and then cannot connect without
+ * `idna`.
+ */
 export const etcdClientPackages = ['python3-etcd', 'python3-idna'];
 const wheelPackages = [
   'pip',
@@ -104,7 +107,7 @@ function describeMissing({ postgres, patroni, etcd }: InstalledPrograms, major?:
   return `lacks programs for failover: ${names.join(', ')}. ${remedy}`;
 }
 
-/** The version that apt would install; 0.0 if it knows none. */
+/** The version that apt would install; 0.0 if apt knows no version. */
 async function candidateOf(name: string): Promise<ProgramVersion> {
   const stdout = await run(['apt-cache', 'policy', name], { env: { LC_ALL: 'C' } });
   const [, major = 0, minor = 0] = /Candidate: (\d+)(?:\.(\d+))?/.exec(stdout) ?? [];
@@ -178,7 +181,7 @@ async function installWheel(signal: AbortSignal | undefined): Promise<void> {
     });
     await run(['chmod', '-R', 'a+rX', draft]);
     await run(['sync', '--file-system', draft]);
-    // Another member on this machine may have installed it meanwhile.
+    // Another member on this machine may have installed Patroni meanwhile.
     if (!fs.existsSync(patroniWheelFolder)) fs.renameSync(draft, patroniWheelFolder);
   } catch (error) {
     const output = (isFailure(error) && error.facts.stderr) || messageOf(error);

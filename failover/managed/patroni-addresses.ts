@@ -1,7 +1,8 @@
 /**
  * Patroni counts an answer from a member's last known URL as that member's vote in an election. A
- * member that has taken the address of another would vote for it, and a standby that lacks a commit
- * could win. So its Patroni starts only when etcd has that URL under no other name.
+ * member that has taken the address of another member would vote in that member's name, and a
+ * standby that lacks a commit could win. So the member's Patroni starts only when etcd has that URL
+ * under no other name.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -14,7 +15,7 @@ const scope = '/service/pileus/';
 const Failsafe = Type.Record(Type.String(), Type.String());
 const MemberKey = Type.Object({ api_url: Type.Optional(Type.String()) });
 
-/** False if it must be repeated. `voter` is a member that runs etcd. */
+/** False if the call must be repeated. `voter` is a member that runs etcd. */
 export async function releaseOwnUrl(
   client: Pick<EngineClient, 'etcdKeys' | 'replaceEtcdKey'>,
   { self, voter }: { readonly self: Member; readonly voter: Member },

@@ -22,7 +22,7 @@ export class PeerProxy {
     this.resolve = resolve;
   }
 
-  /** Returns its URL. */
+  /** Returns the proxy's URL. */
   async ensure(): Promise<string> {
     if (this.server === undefined) {
       const server = createServer((_, response) => response.writeHead(405).end());

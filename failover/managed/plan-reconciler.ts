@@ -242,7 +242,10 @@ export class PlanReconciler {
     throw new Failure('unreachable', 'engine-unavailable', 'a quorum of etcd; see log/etcd.log');
   }
 
-  /** A new etcd leader renews all leases, so losing it with the primary would delay a failover. */
+  /**
+   * A new etcd leader renews all leases, so losing the etcd leader with the primary would delay a
+   * failover.
+   */
   private async moveEtcdLeader(
     listed: readonly ListedEtcdMember[],
     voters: readonly Member[],

@@ -1,4 +1,4 @@
-/** This member's current plan: its own unpublished one if any, otherwise the cluster's. */
+/** This member's current plan: its own unpublished plan if any, otherwise the cluster's plan. */
 
 import * as fs from 'node:fs';
 import { ifThere, systemFiles } from '#common';

@@ -9,7 +9,7 @@ const EtcdMember = Type.Object({
   name: Type.String({ pattern: '^[a-z0-9]+$' }),
   url: Type.String(),
   isLearner: Type.Boolean(),
-  /** The member that runs it. Release 0.3 identifies that by the URL alone. */
+  /** The member that runs this etcd. Release 0.3 identifies that member by the URL alone. */
   memberId: Type.Optional(Type.String()),
 });
 export type EtcdMember = Static<typeof EtcdMember>;
@@ -25,8 +25,8 @@ const ManagedDatabasePlan = Type.Object({
   inherits: Type.Optional(Type.String()),
   major: Type.Integer(),
   /**
-   * A CA of its own: etcd and Patroni admit every certificate of their CA, and the cluster CA also
-   * signs for storage nodes and compute hosts.
+   * The database has a CA of its own: etcd and Patroni admit every certificate of their CA, and the
+   * cluster CA also signs for storage nodes and compute hosts.
    */
   authority: Type.Object({ certificate: Type.String(), key: Type.String() }),
   /** The number of the last rotation of the cluster's CA that has replaced `authority`. */
@@ -105,7 +105,10 @@ export interface DesiredVoter {
   readonly url: string;
   /** Reachable, with the programs installed. */
   readonly isReady: boolean;
-  /** It was started once and has lost its Raft log, so it must not vote under its old identity. */
+  /**
+   * The member's etcd was started once and has lost its Raft log, so it must not vote under its old
+   * identity.
+   */
   readonly hasLostData: boolean;
 }
 
@@ -114,7 +117,10 @@ export interface EtcdChange {
   readonly url: string;
 }
 
-/** One change at a time: etcd 3.4 allows a single learner, and adds none while a member is dead. */
+/**
+ * One change at a time: etcd 3.4 allows a single learner, and adds no member while a member is
+ * dead.
+ */
 export function planEtcdChange(
   present: readonly EtcdMember[],
   desired: readonly DesiredVoter[],
@@ -125,7 +131,8 @@ export function planEtcdChange(
     ({ url }) => desired.find((voter) => voter.url === url)?.hasLostData !== false,
   );
   if (surplus !== undefined) return { action: 'remove', url: surplus.url };
-  // Two voters fail when either does, so the second is promoted only when the third can follow.
+  // Two voters fail when either voter fails, so the second is promoted only when the third can
+  // follow.
   if (desired.filter(({ isReady }) => isReady).length < 3) return undefined;
   const learner = present.find(({ isLearner }) => isLearner);
   if (learner !== undefined) return { action: 'promote', url: learner.url };

@@ -1,6 +1,6 @@
 /**
- * The engines' data on a member whose data folder went back. Its etcd could vote twice, and its
- * PostgreSQL could resume as the primary, so the member rejoins as after a loss of that data.
+ * The engines' data on a member whose data folder was rolled back. Its etcd could vote twice, and
+ * its PostgreSQL could resume as the primary, so the member rejoins as after a loss of that data.
  */
 
 import * as fs from 'node:fs';
@@ -33,7 +33,7 @@ export async function retireRolledBackData(
     rollbacks <= Number(ifThere(() => fs.readFileSync(pathIn(member), 'utf8')))
   )
     return true;
-  // Without another replica, `pileus recover --accept-loss` needs this one.
+  // Without another replica, `pileus recover --accept-loss` needs this replica.
   const others = peers
     .list()
     .filter(({ id }) => id !== peers.self.id && plan.replicas.includes(id));

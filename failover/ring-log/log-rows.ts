@@ -10,7 +10,7 @@ const LogHead = Type.Object({
   term: Type.Integer(),
   /** Raised by each writer that opens the log. */
   epoch: Type.Integer(),
-  /** The position of the newest entry, or the snapshot's. */
+  /** The position of the newest entry, or of the snapshot. */
   last: Type.String(),
   snapshot: Type.Optional(Type.Object({ id: Type.String(), position: Type.String() })),
 });

@@ -4,11 +4,11 @@
  *  1. Opening raises the head's epoch by compare-and-set, which fences every earlier writer. An
  *     older term is refused.
  *  2. A local copy that is behind the head is rebuilt.
- *  3. An append stores the entry with its predecessor's position, and then moves the head to it
- *     unless the writer is fenced.
+ *  3. An append stores the entry with its predecessor's position, and then moves the head to the
+ *     entry unless the writer is fenced.
  *
  * A failed append may still have moved the head. The next entry has the same predecessor, and so
- * supersedes it.
+ * supersedes the failed entry.
  */
 import { buffer } from 'node:stream/consumers';
 import { Failure, isFailure } from '#common';
@@ -16,7 +16,7 @@ import { type LogHead, type LogRows, positionOf } from './log-rows.ts';
 
 /** The database on this machine. */
 export interface LocalCopy {
-  /** Undefined if there is no usable copy; empty if it was never logged. */
+  /** Undefined if there is no usable copy; empty if the copy was never logged. */
   position(): Promise<string | undefined>;
   setPosition(position: string): Promise<void>;
   /** Passes a consistent image to `store`, and returns the image's position. */
@@ -36,7 +36,7 @@ export interface OpenOptions {
   readonly isRestored: boolean;
 }
 
-/** These bound the time and memory of a takeover. */
+/** These limits bound the time and memory of a takeover. */
 const entriesMax = 2_000;
 const entryBytesMax = 16 * 1024 ** 2;
 

@@ -13,7 +13,10 @@ import { encodeEntry, type SqliteLogParts, sqliteCopy } from './sqlite-log.ts';
 
 export type SoleLogParts = Omit<SqliteLogParts, 'term'>;
 
-/** The position of a file that has commits which the log lacks. It sorts after every other. */
+/**
+ * The position of a file that has commits which the log lacks. This position sorts after every
+ * other position.
+ */
 const unlogged = 'unlogged';
 const everyMs = 2_000;
 /** On full storage, each snapshot briefly uses up the devices' reserve. */
@@ -34,7 +37,9 @@ export class SoleLog implements CommitLog {
     this.rows = new LogRows(parts);
   }
 
-  /** Call it before the file is opened. Fails rather than let an empty database replace the log. */
+  /**
+   * Call this before the file is opened. Fails rather than let an empty database replace the log.
+   */
   static async open(parts: SoleLogParts): Promise<SoleLog> {
     const log = new SoleLog(parts);
     fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
@@ -60,7 +65,7 @@ export class SoleLog implements CommitLog {
     ];
   }
 
-  /** Call it once the database has its tables. */
+  /** Call this once the database has its tables. */
   async start(opened: AsyncDisposableStack): Promise<void> {
     const { clock, log } = this.parts;
     await this.resume();

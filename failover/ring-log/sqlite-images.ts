@@ -1,4 +1,6 @@
-/** Compressed images of a SQLite file. The simulator has its own, which need no other thread. */
+/**
+ * Compressed images of a SQLite file. The simulator has its own images, which need no other thread.
+ */
 
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';

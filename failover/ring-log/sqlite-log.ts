@@ -31,7 +31,7 @@ export interface SqliteLogParts extends LogRowsParts, OpenOptions, SqliteAccess 
 
 const fullPauseMs = 120_000;
 
-/** Brings the file up to date. Call it before the file is opened. */
+/** Brings the file up to date. Call this before the file is opened. */
 export async function openSqliteLog(
   parts: SqliteLogParts,
   opened: AsyncDisposableStack,

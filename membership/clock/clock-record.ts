@@ -24,7 +24,7 @@ export function decodeClockRecord(text: string): ClockRecord {
   return record;
 }
 
-/** A damaged record does not keep the machine from starting. It counts as a very old one. */
+/** A damaged record does not keep the machine from starting. It counts as a very old record. */
 export function loadClockRecord(folder: DataFolder, log: Logger): ClockRecord | undefined {
   try {
     return ifThere(() =>

@@ -1,8 +1,9 @@
 /**
- * Decides the cluster's time from the members' clocks. The first rule that applies gives it:
+ * Decides the cluster's time from the members' clocks. The first rule that applies gives the time:
  *
- *  1. The system clocks of a quorum agree, and at least one of them did not jump there.
- *  2. The timelines of most members that have one agree. They run on from the last confirmed time.
+ *  1. The system clocks of a quorum agree, and at least one of them did not jump to that time.
+ *  2. The timelines agree on most of the members that have a timeline. A timeline runs on from the
+ *     last confirmed time.
  *  3. No member has a timeline, as after a power failure, and the clocks of a quorum agree.
  */
 import type { AgreedTime, ClockReading } from './timekeeper.ts';
@@ -16,7 +17,7 @@ export interface Comparison {
   readonly own: MemberClock;
   readonly others: readonly MemberClock[];
   readonly toleranceUs: number;
-  /** All members have answered, or have had the time to. */
+  /** All members have answered, or have had the time to answer. */
   readonly hasWaited: boolean;
   isQuorum(names: readonly string[]): boolean;
 }
@@ -60,7 +61,7 @@ export function compareClocks(comparison: Comparison): ClockVerdict | undefined 
     const right = showing(timeUs);
     const isContested = all.some((one) => one.history === 'steady' && !right.includes(one));
     const isSupported = isContested ? comparison.isQuorum(namesOf(right)) : right.length > 0;
-    // Machines that were paused together have lost time, and NTP has given it back.
+    // Machines that were paused together have lost time, and NTP has corrected their system clocks.
     const usesSystemClock =
       walls?.members.length === all.length && all.every((one) => one.isSynchronized);
     const isOutvoted = walls?.members.every((one) => !right.includes(one)) === true;
@@ -88,7 +89,10 @@ function canDecide({ isQuorum }: Comparison, members: readonly MemberClock[]): b
   return isQuorum(namesOf(members));
 }
 
-/** If more than half agree, the median is among them. The earlier of two is the safer one. */
+/**
+ * If more than half of the clocks agree, the median is among them. Of two times, the earlier is
+ * safer.
+ */
 function findAgreement(
   all: readonly MemberClock[],
   timeOf: (member: MemberClock) => number,

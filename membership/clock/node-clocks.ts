@@ -1,7 +1,7 @@
 /**
  * The controller compares the clocks of storage nodes, API nodes and compute hosts with its time.
- * It reads a node's clocks, and then tells it what time it was at that reading, so that a call
- * that arrives late does no harm.
+ * It reads a node's clocks, and then tells the node what time it was at that reading, so that a
+ * call that arrives late does no harm.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';

@@ -33,7 +33,7 @@ export interface ProcessClockParts {
 
 const checkEveryMs = 5_000;
 const recordEveryUs = 600_000_000;
-/** A node whose controller tells it nothing judges its clock itself. */
+/** A node judges its clock itself if the controller has not sent the time for this long. */
 const controllerWaitMs = 30_000;
 const saveMsMax = 2_000;
 

@@ -1,7 +1,7 @@
 /**
  * Keeps a process's timeline (docs/decisions/0102-confirmed-time.md). It notices steps of the
- * system clock. A single machine judges them by itself; a member or a node is told the result of a
- * comparison with the others.
+ * system clock. A single machine judges these steps by itself; a member or a node is told the
+ * result of a comparison with the others.
  */
 import type { MachineTime } from '#common/system/machine-time';
 import type { Timeline } from '#common/time/timeline';
@@ -23,8 +23,9 @@ export interface ClockSettings {
 }
 
 /**
- * `steady`: the system clock has not stepped away from the timeline. `gap`: it is much later than
- * the record of an earlier boot, which is no fault if the machine was off for that long.
+ * `steady`: the system clock has not stepped away from the timeline. `gap`: the system clock is
+ * much later than the record of an earlier boot, which is no fault if the machine was off for that
+ * long.
  */
 export type ClockHistory = 'steady' | 'gap' | 'jumped';
 
@@ -67,7 +68,10 @@ export class Timekeeper {
   readonly toleranceUs: number;
   isAlone: boolean;
   private readonly parts: TimekeeperParts;
-  /** Of the timeline. Unless that is exact, it is a lower bound, or -Infinity without a record. */
+  /**
+   * The origin of the timeline. Unless the timeline is exact, the origin is a lower bound, or
+   * -Infinity without a record.
+   */
   private originUs = Number.NEGATIVE_INFINITY;
   private isExact = false;
   private isSteady = true;
@@ -102,7 +106,7 @@ export class Timekeeper {
     this.check();
   }
 
-  /** How far the system clock is ahead of the timeline; 0 if there is none yet. */
+  /** How far the system clock is ahead of the timeline; 0 if there is no timeline yet. */
   get offsetUs(): number {
     return Number.isFinite(this.originUs) ? this.wallOriginUs - this.originUs : 0;
   }
@@ -120,7 +124,8 @@ export class Timekeeper {
   check(): ClockReading {
     this.observe();
     const isSynchronized = this.history() !== 'steady' && this.machine.isSynchronized();
-    // NTP ends the doubt about a gap. It may have caused a jump, so members do not rely on it then.
+    // NTP ends the doubt about a gap. NTP may also have caused a jump, so members do not rely on
+    // NTP after a jump.
     const history = isSynchronized && !this.isExact ? 'steady' : this.history();
     if (this.isAlone && (history === 'steady' || isSynchronized)) this.takeSystemClock();
     this.publish();

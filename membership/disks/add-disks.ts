@@ -2,7 +2,8 @@
  * `pileus disk add`. It can be repeated after an interruption.
  *
  *  1. All folders are checked before one is used.
- *  2. An empty disk becomes a new device. One that holds a device of this cluster is that device.
+ *  2. An empty disk becomes a new device. A disk that holds a device of this cluster is that
+ *     device.
  *  3. One ring change fills the new devices, and retires those in the data folder if it can.
  */
 
@@ -28,7 +29,7 @@ import { findTrialDevices } from './trial-devices.ts';
 
 type Added = DiskAddition['disks'][number];
 
-/** The members exchange their claims, and the former owner must let go. */
+/** The members exchange their claims, and the former owner must release the disk. */
 const claimMsMax = 20_000;
 
 export async function addDisks(

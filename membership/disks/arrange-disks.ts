@@ -18,7 +18,7 @@ export interface ArrangeOptions {
   readonly log: Logger;
   /** The devices that this machine had when it last ran. */
   readonly own: readonly number[];
-  /** Whether it may open a disk that is not one of those. */
+  /** Whether this machine may open a disk that is not in `own`. */
   mayAdopt(disk: FoundDisk): boolean;
 }
 
@@ -40,10 +40,11 @@ export async function arrangeDisks(folder: DataFolder, options: ArrangeOptions):
   if (moved.some(({ id, path }) => isDirect(path) || isDirect(before.get(deviceName(id)))))
     return setMountsAside(folder) ? arrangeDisks(folder, options) : [...own];
   for (const disk of disks.filter(({ id }) => !own.includes(id))) await adoptMark(folder, disk);
-  // In the middle of a swap, no link leads to one of the disks.
+  // In the middle of a swap, one of the disks has no link.
   if (moved.length > 0) writePrivate(folder.files, journal, paths.join('\0'));
   for (const [name, path] of planLinks(before, moved)) {
-    // It must not pass for a new disk, whatever is in the folder that it gets.
+    // A device whose disk was not found must not pass for a new disk, whatever its new folder
+    // holds.
     if (moved.some(({ id }) => deviceName(id) === name)) await deleteMountRecord(folder, name);
     else await markMissing(folder, name);
     log.warn({ device: name, from: before.get(name), to: path }, 'a disk is in another place');
@@ -56,7 +57,7 @@ export async function arrangeDisks(folder: DataFolder, options: ArrangeOptions):
 export const adoptMark = (folder: DataFolder, { id, mark }: FoundDisk): Promise<void> =>
   writeDevicesInUse(folder, new Map([...readDevicesInUse(folder), [deviceName(id), mark]]));
 
-/** One for each device. A disk that was replaced gives way to its replacement. */
+/** Chooses one disk for each device. A disk that was replaced gives way to its replacement. */
 function chooseDisks(
   folder: DataFolder,
   found: readonly FoundDisk[],

@@ -22,7 +22,7 @@ interface Draft {
 
 /**
  * Plans the change with the most replicas that the disks call for and have room for. A disk is
- * often added for its space, which a further replica of a nearly full one would use up.
+ * often added for its space, which a further replica of a nearly full disk would use up.
  */
 export async function withReplicas<T extends Draft>(
   change: ReplicaCase,

@@ -18,7 +18,10 @@ interface TableParts extends CodeSources {
 
 const waitMsMax = 30_000;
 
-/** Does nothing during an upgrade, or while a ring change runs or is due. That adds the table. */
+/**
+ * Does nothing during an upgrade, or while a ring change runs or is due. The ring change adds the
+ * table.
+ */
 export async function ensureTable(parts: TableParts, code: Code): Promise<void> {
   const { membership, replicator, change } = parts;
   const width = widthOf(code);

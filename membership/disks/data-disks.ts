@@ -9,7 +9,10 @@ export const hasDataDisks = (folder: DataFolder): boolean =>
   linkedDevices(folder).size > 0 ||
   entriesOf(folder.files, folder.path('ring', 'mount-points')).length > 0;
 
-/** The file systems that hold these devices. A device whose disk is missing has one of its own. */
+/**
+ * The file systems that hold these devices. A device whose disk is missing counts as a file system
+ * of its own.
+ */
 export function countFileSystems(folder: DataFolder, ids: readonly number[]): number {
   const places = ids.map(deviceName).map((name) => {
     const record = folder.path('ring', 'mount-points', name);

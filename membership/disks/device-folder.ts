@@ -73,7 +73,7 @@ export async function relink(
   await folder.files.promises.rm(`${link}.new`, { force: true });
   await folder.files.promises.symlink(target, `${link}.new`);
   if (entry?.isDirectory()) {
-    // An empty one is the mount point of a disk that was unmounted.
+    // An empty folder is the mount point of a disk that was unmounted.
     if ((await ifReadable(folder.files.promises.readdir(link)))?.length !== 0)
       old = `${link}.replaced-${Math.floor(nowUs / 1e6)}`;
     await (old === undefined

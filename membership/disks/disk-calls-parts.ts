@@ -23,7 +23,7 @@ export interface DiskCallsParts {
   readonly log: Logger;
   readonly closing: AbortSignal;
   codes(): readonly Code[];
-  /** Whether this machine may take a disk of another one. */
+  /** Whether this machine may take a disk of another machine. */
   mayAdopt(disk: FoundDisk): boolean;
   callController<Name extends ControllerCall>(
     name: Name,

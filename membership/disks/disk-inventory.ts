@@ -38,7 +38,7 @@ export class DiskInventory {
     this.timer?.cancel();
   }
 
-  /** The next check is scheduled after this one ends, so a hung drive blocks at most one. */
+  /** The next check is scheduled after this one ends, so a hung drive blocks at most one check. */
   private run(nextMs: number, work: () => Promise<void>): Promise<void> {
     const { clock, log, smartIntervalMs } = this.parts;
     return work()

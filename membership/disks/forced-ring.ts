@@ -111,7 +111,7 @@ function substitutedRows(survivors: Survivors): Uint16Array[] {
     const owners = ring.primaries(partition);
     const live = owners.filter(({ id }) => !away.has(id));
     const arriving = new Set(view.primaries(partition).map(({ id }) => id));
-    // A refilling owner rather stays, since it will have the partition again.
+    // A refilling owner is kept in preference to others, since it will have the partition again.
     const leaving = owners
       .filter((one) => !isIntact(one))
       .sort((one, other) => Number(away.has(other.id)) - Number(away.has(one.id)));

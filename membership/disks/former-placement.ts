@@ -1,7 +1,8 @@
 /**
- * The first master key salts the placement of rows and blobs, so another would not find them. Each
- * device stores the hash with the name, however. This collects those that differ, and moves no
- * data. Rows that only their own key can decrypt are left out: each key has its own set of them.
+ * The first master key salts the placement of rows and blobs, so another key would not find them.
+ * Each device stores the hash with the name, however. This file collects the hashes that differ,
+ * and moves no data. Rows that only their own key can decrypt are left out: each key has its own
+ * set of them.
  */
 import { Failure, ifThere, isFailure, replaceWhole } from '#common';
 import { FormerHashes, KeyHasher } from '#quorum';
@@ -18,7 +19,7 @@ export interface PlacementSearch {
   readonly devices: ReadonlyMap<number, DeviceService>;
   /** The first master key. */
   readonly salt: Buffer;
-  /** The operator has supplied the key, so something must be placed by it. */
+  /** The operator has supplied the key, so something must be placed by that key. */
   readonly isKeyKnown: boolean;
 }
 
@@ -84,7 +85,9 @@ export function loadFormerHashes(folder: DataFolder): FormerHashes | undefined {
   return former;
 }
 
-/** Waits for a device that rebuilds its index. False if it has failed, or has lost its data. */
+/**
+ * Waits for a device that rebuilds its index. False if the device has failed, or has lost its data.
+ */
 async function onceOpen(
   { clock }: DataFolder,
   device: DeviceService,

@@ -19,7 +19,7 @@ import { RecordCopies, type RecordCopiesParts, type RecordCopy } from './record-
 
 export interface MachineRecordParts extends RecordCopiesParts {
   readonly membership: Pick<Membership, 'map' | 'local' | 'isMember'>;
-  /** That of the newest copy on the disks. */
+  /** The serial number of the newest copy on the disks. */
   readonly serial: number;
 }
 

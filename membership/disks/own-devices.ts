@@ -16,7 +16,7 @@ export interface OwnDevicesParts {
   open(id: number): Promise<OwnDevice>;
 }
 
-/** Clients of this process notice either change with the next cluster map. */
+/** Clients of this process notice a closed or reopened device with the next cluster map. */
 export class OwnDevices {
   private readonly parts: OwnDevicesParts;
   private readonly closing = new Map<number, Promise<void>>();
@@ -45,7 +45,7 @@ export class OwnDevices {
     return this.parts.devices.has(id);
   }
 
-  /** The device is another machine's from now on. */
+  /** The device belongs to another machine from now on. */
   forget(id: number): void {
     void this.close(id);
     this.parts.membership.removeLocal(id);
@@ -65,7 +65,9 @@ export class OwnDevices {
     this.closing.delete(id);
   }
 
-  /** Otherwise `status` would call it stopped, and advise the command that has just failed. */
+  /**
+   * Otherwise `status` would call the device stopped, and advise the command that has just failed.
+   */
   noteFailedStart(id: number, cause: unknown): void {
     const { devices, membership } = this.parts;
     if (devices.has(id)) return;
@@ -74,5 +76,5 @@ export class OwnDevices {
   }
 }
 
-/** A device of this process, which is closed with it. */
+/** A device of this process, which is closed when the process ends. */
 export type OwnDevice = DeviceService & Pick<DeviceStore, 'close'>;

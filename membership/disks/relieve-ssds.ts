@@ -22,7 +22,7 @@ export async function relieveSsds(parts: RingCallsParts): Promise<void> {
     const message = `The SSDs are nearly full, and the hard disks have no room for their data. Add disks, or to spread all data over both classes, ${advice('rebalance', {})}`;
     throw new Failure('conflict', 'ring-too-small', message);
   }
-  // The waves would wait for such a device, and keep it from being replaced.
+  // The waves would wait for such a device, and keep the device from being replaced.
   const absent = devices.flatMap(({ id, device }) => (disks.has(id) ? [] : device));
   if (absent.length > 0) {
     const message = `The SSDs are nearly full, and their data cannot move without ${absent.join(', ')}`;

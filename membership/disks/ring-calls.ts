@@ -96,7 +96,7 @@ export async function applyRing(
   checkUnchanged(goal, change.finalRing());
   if (change.isRunning && takesOver)
     await change.redirect(async () => {
-      // Another request may have had its turn first.
+      // Another request may have changed the ring while this request waited.
       checkUnchanged(goal, change.finalRing());
       // The running wave may wait for a dead or full device.
       await change.abandonWave(new AbortController().signal);
@@ -149,11 +149,11 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const ofBuckets = await bucketCodes(parts);
   const unhealthy = await findUnhealthy(membership.devices);
   const { ring } = membership.map;
-  // A change that waits for dead devices would otherwise keep them from being removed.
+  // A change that waits for dead devices would otherwise keep those devices from being removed.
   const isDead = (name: string) => unhealthy.keys().some((id) => deviceName(id) === name);
   const removesDead = request.remove.length > 0 && request.remove.every(isDead);
   const goal = change.finalRing();
-  // And one that waits for room would keep the new disks from providing it.
+  // A change that waits for space would keep the new disks from providing that space.
   const takesOver = removesDead || (isPlain(request) && goal.devices.some(isNewDevice));
   if (change.isRunning && !takesOver) throw ringChangeRunning();
   const disks = await surveyDisks(membership);
@@ -272,7 +272,9 @@ function withRetirement(
 const isPlain = ({ weights, remove }: RingChangeRequest): boolean =>
   Object.keys(weights).length + remove.length === 0;
 
-/** Every change drops the removed devices. One that names no device also takes in the new ones. */
+/**
+ * Every change drops the removed devices. A change that names no device also takes in the new ones.
+ */
 function completed(
   membership: Membership,
   { goal, disks }: { readonly goal: Ring; readonly disks: DeviceDisks },
@@ -283,7 +285,7 @@ function completed(
   return {
     ...request,
     weights: isPlain(request) ? newWeights(goal, disks) : weights,
-    // A running change may retire them already.
+    // A running change may retire these devices already.
     retire: retire.filter((name) => goal.devices.some((one) => one?.device === name)),
     remove: [...remove, ...removed.map(deviceName)],
   };

@@ -25,11 +25,11 @@ export async function findSmartctl(): Promise<string | undefined> {
  */
 export async function runSmartctl(program: string, { path }: Drive): Promise<string> {
   const flags = ['--json', '--nocheck=standby', '--info', '--health', '--attributes'];
-  // The exit status is a mask of findings, which the output has too.
+  // The exit status is a bit mask of problems, which the output has too.
   return (await tryTool([program, ...flags, path], { timeoutMs, isBackground: true })).stdout;
 }
 
-/** A report without a verdict, as from a drive in standby, leaves the last one in place. */
+/** A report without a verdict, as from a drive in standby, leaves the last verdict in place. */
 export function withSmart(drive: Drive, output: string, checkedUs: number): Drive {
   // Older versions print no JSON, and a killed run leaves half a document.
   const report = tryParseJson(output);

@@ -38,9 +38,9 @@ export async function surveyDevices(
 }
 
 /**
- * Fails if two or more present devices did not list their blobs. A single one is tolerated, or a
- * failing disk would block its own replacement. No erasure code is missed that way, because the
- * fragments of each blob are on several devices.
+ * Fails if two or more present devices did not list their blobs. A single such device is tolerated,
+ * or a failing disk would block its own replacement. No erasure code is missed that way, because
+ * the fragments of each blob are on several devices.
  */
 function checkListed(states: States, missed: readonly number[]): void {
   const names = [...states].flatMap(([id, one]) =>

@@ -35,7 +35,10 @@ export interface LeavingParts {
   readonly log: Logger;
 }
 
-/** Closes a device that has left the ring. A drained folder is deleted, but not a disk. */
+/**
+ * Closes a device that has left the ring. A drained plain folder is deleted, but the contents of a
+ * disk are not.
+ */
 export async function closeLeftDevice(parts: LeavingParts, id: number): Promise<void> {
   const { folder, devices, log } = parts;
   const device = deviceName(id);

@@ -11,8 +11,8 @@ import { findMemberId } from './member-id.ts';
 import { secretFiles } from './secret-files.ts';
 
 /**
- * Raised whenever an older release could not read the data. That release then refuses the folder at
- * once, and not after it has rebuilt the devices' indexes.
+ * The version is raised whenever an older release could not read the data. That release then
+ * refuses the folder at once, and not after it has rebuilt the devices' indexes.
  *
  *  1. The first release.
  *  2. New database migrations, and device index version 3.

@@ -110,7 +110,10 @@ export function findOtherPid(folder: DataFolder, own = process.pid): number | un
 const lockWaitMsMax = 20_000;
 const probeMsMax = 1_000;
 
-/** `here`: `findRunningPid` names it. `elsewhere`: it runs in another PID namespace. */
+/**
+ * `here`: `findRunningPid` names the process. `elsewhere`: the process runs in another PID
+ * namespace.
+ */
 export type Occupant = 'here' | 'elsewhere';
 
 /** Locks the folder unless another process runs on it. `own` is this process, or its supervisor. */
@@ -123,7 +126,7 @@ export async function lockUnlessOccupied(
   while (findOtherPid(folder, own) === undefined) {
     if (isElsewhere) return 'elsewhere';
     const isLocked = tryLockFolder(folder.root);
-    // Earlier releases take no lock, but they listen.
+    // Earlier releases take no lock, but they listen on these sockets.
     const sockets = await Promise.all(
       ['control.sock', 'wire.sock'].map((name) => probe(folder.path('run', name))),
     );

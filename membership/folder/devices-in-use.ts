@@ -5,7 +5,7 @@
 import { replaceWhole } from '#common';
 import type { DataFolder } from './data-folder.ts';
 
-/** Disk marks by device name. A disk from before marks existed has an empty one. */
+/** Disk marks by device name. A disk from before marks existed has an empty mark. */
 export type DevicesInUse = ReadonlyMap<string, string>;
 
 const pathIn = (folder: DataFolder) => folder.path('ring', 'devices-in-use');

@@ -46,7 +46,9 @@ export function scrubFiles(folder: DataFolder, when: Occasion = {}): string[] {
   return restored;
 }
 
-/** The same for the devices' identities and slices. A disk that hangs or fails is skipped. */
+/**
+ * Like `scrubFiles`, for the devices' identities and slices. A disk that hangs or fails is skipped.
+ */
 export async function scrubDeviceFiles(folder: DataFolder, when: Occasion = {}): Promise<string[]> {
   if (!isOurs(folder)) return [];
   const restored: string[] = [];
@@ -147,7 +149,10 @@ function keepFile(
   return isRotten;
 }
 
-/** No file of the folder has such a sector. File systems leave them behind after a crash, too. */
+/**
+ * No file of the folder has a sector of zeroes. File systems leave such sectors behind after a
+ * crash, too.
+ */
 function hasZeroedSector({ content }: Version): boolean {
   for (let at = 0; at < content.length; at += sectorBytes) {
     const sector = content.subarray(at, at + sectorBytes);

@@ -6,7 +6,10 @@ import * as fs from 'node:fs';
 import { systemCodeOf } from '#common/failure';
 import { tryLock } from '#common/system/file-lock';
 
-/** `supervisor.sh` keeps the folder open here, so that the lock outlasts a data plane's restart. */
+/**
+ * `supervisor.sh` keeps the folder open as this file descriptor, so that the lock outlasts a data
+ * plane's restart.
+ */
 const inherited = 9;
 
 /** The open file of each folder that this process has locked. */
@@ -24,7 +27,7 @@ export function tryLockFolder(root: string): boolean {
   return isLocked;
 }
 
-/** A lock that is shared with the supervisor lasts until that exits. */
+/** A lock that is shared with the supervisor lasts until the supervisor exits. */
 export function unlockFolder(root: string): void {
   const file = locks.get(root);
   locks.delete(root);

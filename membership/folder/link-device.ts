@@ -14,7 +14,7 @@ export interface NewDevicePath {
   readonly path: string;
 }
 
-/** `device` is its name, such as `d5`. */
+/** `device` is the device's name, such as `d5`. */
 export function linkDevice(
   folder: DataFolder,
   { device, ...location }: NewDevicePath & { readonly device: string },

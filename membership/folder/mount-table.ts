@@ -1,7 +1,7 @@
 /** Parses `/proc/self/mountinfo` (proc_pid_mountinfo(5)), and finds the mount of a path. */
 
 export interface Mount {
-  /** `major:minor`. Bind mounts and Btrfs subvolumes have that of their file system. */
+  /** `major:minor`. Bind mounts and Btrfs subvolumes have the number of their file system. */
   readonly number: string;
   readonly mountPoint: string;
   readonly fileSystem: string;

@@ -24,7 +24,7 @@ export async function findMountOf(files: Files, folder: string): Promise<Mount |
   }
 }
 
-/** Folders on one file system share its size. One that is missing or damaged has none. */
+/** Folders on one file system share its size. A folder that is missing or damaged has no size. */
 export async function deviceSizes(files: Files, paths: readonly string[]): Promise<number[]> {
   const mounts = await Promise.all(paths.map((path) => findMountOf(files, path)));
   const systems = mounts.map((mount) => mount && fileSystemOf(mount));

@@ -1,6 +1,6 @@
 /**
- * The fact that a cloud was restored and does not yet replace its original. It is a file, so that
- * it is known before any device or database opens, and members share it.
+ * Records that a cloud was restored and does not yet replace its original. A file records this, so
+ * that the fact is known before any device or database opens, and members share the file.
  */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';

@@ -32,7 +32,7 @@ export interface KeyAccess {
   readonly folder: DataFolder;
   /** The first master key. */
   readonly salt: Buffer;
-  /** Without it, keys that Vault wraps stay locked. */
+  /** Without this key, keys that Vault wraps stay locked. */
   readonly handoverKey?: Buffer | undefined;
 }
 
@@ -64,7 +64,9 @@ export class FolderKeys implements MasterKeys {
       .join('-');
   }
 
-  /** The line of the present key's file. After two replacements at once, `line` has both keys. */
+  /**
+   * The key line of the present key's file. After two replacements at once, `line` has both keys.
+   */
   presentLine(): KeyLine {
     const [line = this.salt.toString('hex')] = this.read().lines.values();
     return line;

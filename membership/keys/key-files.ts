@@ -10,7 +10,7 @@ export type KeyLine = string;
 export interface KeyFile {
   /** Within the data folder. */
   readonly path: string;
-  /** Counts the keys of its line. */
+  /** The number of keys in the file's key line. */
   readonly generation: number;
   readonly id: string;
   readonly isWrapped: boolean;
@@ -26,7 +26,7 @@ export const idOf = (line: KeyLine): string => hash('sha256', line).slice(0, 16)
 export const keysOf = (line: KeyLine): Buffer[] =>
   line.split('-').map((key) => Buffer.from(key, 'hex'));
 
-/** The line itself, and each from which it descends. */
+/** The key line itself, and each line from which it descends. */
 export const ancestryOf = (line: KeyLine): KeyLine[] =>
   line.split('-').map((_, at, keys) => keys.slice(at).join('-'));
 

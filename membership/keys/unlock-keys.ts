@@ -5,7 +5,7 @@ import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import type { FolderKeys } from './folder-keys.ts';
 import { ancestryOf, idOf, type KeyFile, type KeyLine, listKeyFiles, pathOf } from './key-files.ts';
 
-/** Fails while Vault does not unwrap them. */
+/** Fails while Vault does not unwrap the keys. */
 export async function unlockKeys(
   folder: DataFolder,
   keys: FolderKeys,

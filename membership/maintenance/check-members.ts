@@ -1,4 +1,4 @@
-/** Has every member check a change of the settings before any stores it. */
+/** Has every member check a change of the settings before any member stores the change. */
 import { Failure, isFailure } from '#common';
 import type { SettingsProposal, SettingsVerdict } from '../call-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';

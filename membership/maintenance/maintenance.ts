@@ -112,7 +112,7 @@ export class Maintenance {
       refuse(await this.callHost(entry, 'plan'), 'Correct that, or add --leave-servers');
   }
 
-  /** The controller moves first, since that would interrupt migrations. */
+  /** The controller moves first, since a later move would interrupt migrations. */
   private async enter(entry: MaintenanceEntry): Promise<readonly string[]> {
     const { member } = this;
     const roles = await handOver(member, entry.machine);

@@ -1,7 +1,7 @@
 /**
  * The listener of the cluster port, with mutual TLS. It runs in the data plane, so nodes and
  * guests' disks stay connected while the control plane is down. A host is identified by its
- * certificate, and a compromised one cannot reach the servers of other hosts.
+ * certificate, and a compromised host cannot reach the servers of other hosts.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -59,7 +59,7 @@ export class HostsListener {
     this.accepted = new AcceptedConnections(parts.tls);
   }
 
-  /** May be repeated; after a failure it tries again. */
+  /** May be called again, and then makes a new attempt if the last one failed. */
   async listen(): Promise<void> {
     this.listening ??= this.open().catch((error: unknown) => {
       this.listening = undefined;

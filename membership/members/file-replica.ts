@@ -128,7 +128,7 @@ function isRenewal(before: string, after = ''): boolean {
     const [old, renewed] = [parse(before), parse(after)];
     return renewed.ca && renewed.verify(old.publicKey);
   } catch {
-    // It is not a certificate.
+    // The file is not a certificate.
     return false;
   }
 }

@@ -1,4 +1,6 @@
-/** Callbacks for one kind of event. One that throws is logged, and does not stop the others. */
+/**
+ * Callbacks for one kind of event. A callback that throws is logged, and does not stop the others.
+ */
 import type { Logger } from '#common';
 
 export class Listeners {

@@ -3,7 +3,7 @@ import { type Logger, noteActivity } from '#common';
 import { findLeader, type Verdict } from './liveness/verdict.ts';
 import type { HeartbeatReports } from './mesh/heartbeat-reports.ts';
 
-/** Several heartbeats, so that every member hears of it. */
+/** The length of several heartbeats, so that every member learns of the activity. */
 const reportedMs = 5_000;
 
 export function shareActivity(reports: HeartbeatReports, log: Logger): void {

@@ -77,12 +77,14 @@ export class MemberCore {
   /** Notified when the record or the leadership changes. */
   readonly changes: Listeners;
   readonly reports = new HeartbeatReports();
-  /** Each returns why this member must not serve clients now, or undefined. */
+  /** Each check returns why this member must not serve clients now, or undefined. */
   readonly healthChecks: (() => string | undefined)[] = [];
   readonly closing = new AbortController();
   readonly startedUs: number;
   private readonly store: MemberStore;
-  /** Members whose last heartbeat showed an older record, and that were not sent this one. */
+  /**
+   * Members whose last heartbeat showed an older record, and that were not sent the current record.
+   */
   private readonly behind = new Set<string>();
   private wasExpelled = false;
 

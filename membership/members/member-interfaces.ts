@@ -73,7 +73,9 @@ export interface SharedState {
   /** `undefined` deletes. `as-controller` fails on a follower, and also works in `prepare`. */
   set(key: string, value: unknown, how?: 'as-controller'): Promise<void>;
   follow(listener: () => void): () => void;
-  /** Distributes this member's new and changed files now. `shared-paths.ts` lists them. */
+  /**
+   * Distributes this member's new and changed files now. `shared-paths.ts` lists the shared files.
+   */
   shareFiles(): Promise<void>;
   /** Adds a shared file that no member has before a majority has stored it. */
   addFile(path: string, text: string): Promise<void>;
@@ -84,7 +86,7 @@ export interface SharedAddress {
   get(): string | undefined;
   /**
    * Resolves when the catalog, and the `openrc` and public certificates of every reachable member,
-   * have it. `SharedState.follow` reports changes.
+   * have the address. `SharedState.follow` reports changes.
    */
   set(host: string | undefined): Promise<void>;
   /** Makes all public listeners accept on `host` too. The address must be bindable. */
@@ -108,7 +110,7 @@ export interface ClientConnection {
 
 export interface JoiningMember extends Member {
   readonly version: string;
-  /** From `server/start/join-details.ts` on that machine. */
+  /** The facts from `server/start/join-details.ts` on that machine. */
   readonly facts: Readonly<Record<string, string>>;
 }
 
@@ -168,14 +170,14 @@ export interface MemberContext {
    * replaced. It is repeated, also by the next controller, until it returns true.
    */
   onCaRotation(replaceOwnCa: (rotation: number) => Promise<boolean>): void;
-  /** `pileus join` waits and shows the text, while `pending` returns one. */
+  /** `pileus join` waits while `pending` returns a text, and shows that text. */
   addJoinStep(pending: () => Promise<string | undefined>): void;
 }
 
 /**
- * Opens in the data plane, before this member's control plane starts, and must not wait for other
- * members or for `Leadership`. On the first machine that happens at the first join, with its
- * control plane stopped, while it is the only member. It then resumes term 1.
+ * A role opens in the data plane, before this member's control plane starts, and must not wait for
+ * other members or for `Leadership`. On the first machine that happens at the first join, with its
+ * control plane stopped, while it is the only member. The member then resumes term 1.
  */
 export type MemberRole<Context = MemberContext> = (
   member: Context,

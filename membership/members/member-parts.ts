@@ -12,11 +12,11 @@ export type Stage = 'opened' | 'listening';
 
 /** This machine's control plane, which runs only while the member is the controller. */
 export interface ControlPlaneProcess {
-  /** The number of failed starts since it last listened. */
+  /** The number of failed starts since the control plane last listened. */
   readonly failedStarts: number;
   start(): void;
   stop(how: 'orderly' | 'kill'): Promise<void>;
-  /** Undefined until it has reached `stage`, and while it does not respond. */
+  /** Undefined until the control plane has reached `stage`, and while it does not respond. */
   find(stage: Stage): object | undefined;
 }
 
@@ -34,9 +34,9 @@ export type CheckSettings = (folder: DataFolder) => unknown;
 
 /** The running program, which a rolling upgrade replaces. */
 export interface Program {
-  /** Throws if it would not start with the proposed settings. */
+  /** Throws if the program would not start with the proposed settings. */
   checkSettings(proposal: SettingsProposal): Promise<SettingsVerdict>;
-  /** The `pileus` script that started it, and an ID that lasts until the next relaunch. */
+  /** The `pileus` script that started the program, and an ID that lasts until the next relaunch. */
   findLaunch(): { readonly launcher: string; readonly id: string } | undefined;
   /** Shuts down cleanly, and starts the program that is installed now. */
   relaunch(): void;

@@ -1,6 +1,6 @@
 /**
  * `status` on a member. The controller composes it, since repair and ring changes run there;
- * without one, each member composes its own.
+ * without a controller, each member composes its own.
  */
 import { isFailure, messageOf, unlessLate } from '#common';
 import { advice } from '../advice/advice.ts';
@@ -21,7 +21,7 @@ export interface StatusParts {
   readonly controller: ControllerClient;
   /** This machine's control plane. */
   readonly local: { status(): Promise<ControlStatus>; failingWork(): Promise<readonly NodeWork[]> };
-  /** Both cover all threads of this process. */
+  /** Both methods cover all threads of this process. */
   jobs(node: string): Promise<readonly NodeJob[]>;
   failingWork(): Promise<readonly Omit<NodeWork, 'node'>[]>;
   /** The status as this member's data plane sees it. */
@@ -31,7 +31,9 @@ export interface StatusParts {
   readonly supervisor: { readonly pid: number; readonly restarts: number };
 }
 
-/** A member of release 0.6 passes the controller's status to its commands, which read these. */
+/**
+ * A member of release 0.6 passes the controller's status to its commands, which read these fields.
+ */
 interface FormerFields {
   readonly mended: CloudStatus['repaired'];
   readonly lacks: CloudStatus['missingRequirements'];
@@ -43,7 +45,7 @@ interface StatusCalls {
   failingWork(): Promise<readonly NodeWork[]>;
 }
 
-/** If the controller is silent for this long, this member checks whether it is down. */
+/** If the controller is silent for this long, this member checks whether the controller is down. */
 const hedgeMs = 250;
 const wholeMsMax = 15_000;
 const tooFewDevices =
@@ -78,7 +80,7 @@ export class MemberStatus {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
       if (core.record.isLeading) return { ...own, endpoints: endpoints() };
-      // If the controller dies meanwhile, `own` is from before the verdict on it.
+      // If the controller dies meanwhile, `own` is from before the verdict on the controller.
       const isAsked = core.controller !== undefined;
       status = isDown ? own : ((await remote) ?? (isAsked ? await compose() : own));
     }

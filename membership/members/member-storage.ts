@@ -1,7 +1,8 @@
 /**
  * A member's devices, served to the others, and its part in a new map. A member is both an API node
- * and a storage node, so it takes a map in two steps: it adopts it when the record has it, and
- * refuses clients of older maps once the controller has seen all members adopt it.
+ * and a storage node, so it takes a map in two steps: it adopts the map when the map is in the
+ * record, and refuses clients of older maps once the controller has seen all members adopt the new
+ * map.
  */
 import { unlessLate } from '#common';
 import type { DeviceService, RingEpochs } from '#wire';
@@ -16,7 +17,7 @@ import { notTheController } from '../record/replicated-record.ts';
 import type { MemberCore } from './member-core.ts';
 
 interface MapCalls {
-  /** Both return the epoch in force. */
+  /** Both methods return the epoch in force. */
   adopt(): Promise<number>;
   fence(epoch: number): Promise<number>;
 }
@@ -28,7 +29,7 @@ export type ServeDevices = (served: {
   readonly ringEpochs: RingEpochs;
 }) => Promise<() => Promise<unknown>>;
 
-/** Adopting a map waits for the requests that use the previous one. */
+/** Adopting a map waits for the requests that use the previous map. */
 const adoptMsMax = 60_000;
 
 export async function openMemberStorage(
@@ -48,7 +49,8 @@ export async function openMemberStorage(
     return epochs.current;
   };
   const fence = async (epoch: number) => {
-    // The fence never passes this member's own map, since it is a client of its devices too.
+    // The fence never passes this member's own map, since the member is a client of its devices
+    // too.
     const least = Math.min(epoch, membership.map.epoch);
     epochs.least = Math.max(epochs.least, least);
     epochs.current = membership.map.epoch;

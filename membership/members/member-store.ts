@@ -38,7 +38,7 @@ export const removedText = `This machine was removed from its cluster. Keep its 
 
 const removedMark = (folder: DataFolder) => folder.path('ring', 'removed');
 
-/** Holds a version that the copy of identity has at least. */
+/** The file holds a lower bound for the version of the copy of identity. */
 const versionPath = (folder: DataFolder) => folder.path('state', 'identity.version');
 
 export function openMemberStore(

@@ -1,5 +1,6 @@
 /**
- * The members as each other's witnesses (`../witness/`), and the return of a member that went back.
+ * The members as each other's witnesses (`../witness/`), and the return of a member whose state was
+ * rolled back.
  *
  * A witness hears only the process that answers its own heartbeats at the member's address. Any
  * other process with that member's certificate is a clone, and changes nothing.
@@ -186,7 +187,10 @@ export class MemberWitnesses {
     }
   }
 
-  /** Takes the record and the copy of identity from each reachable member, and names those. */
+  /**
+   * Takes the record and the copy of identity from each reachable member, and returns the names of
+   * those members.
+   */
   private async learnVotes(): Promise<string[]> {
     const { mesh, record, identity, clock } = this.core;
     // No ballot is lower, so this only reads.
@@ -200,7 +204,9 @@ export class MemberWitnesses {
     return [...states.keys()];
   }
 
-  /** Every quorum that had this member's vote includes one of them that has lost nothing. */
+  /**
+   * Every quorum that had this member's vote includes one of these members that has lost nothing.
+   */
   private suffices(names: readonly string[]): boolean {
     const { record, mesh } = this.core;
     const { voters, formerVoters } = record.state.accepted;

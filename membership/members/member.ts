@@ -7,13 +7,17 @@ import type { Verdict } from './liveness/verdict.ts';
 /** Calls and streams between members, over mutual TLS. A member can also call itself. */
 export interface Peers {
   readonly self: Member;
-  /** In order of joining, including this one. A joining machine is listed once it has started. */
+  /**
+   * In order of joining, including this member. A joining machine is listed once it has started.
+   */
   list(): readonly Member[];
-  /** Called when the list or a member's reachability changes. Returns how to unsubscribe. */
+  /**
+   * Called when the list or a member's reachability changes. Returns a function that unsubscribes.
+   */
   follow(listener: () => void): () => void;
   /**
-   * Whether calls and streams reach it, directly or through a third member. Those to a silent
-   * member fail after about 3 s.
+   * Whether calls and streams reach the member, directly or through a third member. Calls to a
+   * silent member fail after about 3 s.
    */
   isReachable(name: string): boolean;
   /** Who is alive, by the reports of all members. Whatever acts on a member's death asks this. */

@@ -1,7 +1,9 @@
 /** The files of the data folder that are equal on all members. */
 import { keyFilePattern } from '../keys/key-files.ts';
 
-/** Written once: a member whose copy differs or is missing gets the cluster's. */
+/**
+ * These files are written once: a member whose copy differs or is missing gets the cluster's copy.
+ */
 export const sharedKeys: readonly RegExp[] = [
   /^secrets\/(salt|authority\.key|sealing\.key|volume-attachments|acme-account\.key)$/,
   /^secrets\/(volume-key|shared)-[\w.-]+$/,

@@ -20,7 +20,7 @@ export function reachableSuccessors(peers: Peers): string[] {
   );
 }
 
-/** Those to which this member may hand over as the controller. */
+/** The members to which this member may hand over the controller's role. */
 export const eligibleSuccessors = (peers: Peers): string[] =>
   reachableSuccessors(peers).filter(
     (name) => !runsOlderRelease(peers.verdict(), name, peers.self.name),

@@ -20,7 +20,7 @@ export class ApiNodeStartup {
     this.adopt = adopt;
   }
 
-  /** Resolves when the current map has arrived, or the stored one has to do. */
+  /** Resolves when the current map has arrived, or when the stored map must be used instead. */
   async begin(clock: Clock): Promise<void> {
     await unlessLate(clock, controllerMsMax, this.contacted.promise);
     this.isOpening = true;

@@ -11,13 +11,13 @@ const Stored = Type.Object({
   secretHash: Type.String(),
   untilUs: Type.Number(),
   machines: Type.Integer(),
-  /** The addresses that have used it. A join that is repeated counts once. */
+  /** The addresses that have used the token. A join that is repeated counts once. */
   usedBy: Type.Array(Type.String()),
 });
 type Stored = Static<typeof Stored>;
 const File = Type.Object({ version: Type.Literal(1), invitations: Type.Array(Stored) });
 
-/** Beyond this the oldest expires early. */
+/** Beyond this number, the oldest token expires early. */
 const invitationsMax = 100;
 
 export class Invitations {

@@ -1,6 +1,6 @@
 /**
  * The call behind `pileus invite`. It only stores a token: a single machine becomes a member when
- * one is used.
+ * the token is used.
  */
 import { networkInterfaces } from 'node:os';
 import { Failure } from '#common';

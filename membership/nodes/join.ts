@@ -3,7 +3,8 @@
  *
  *  1. The controller presents its CA, which must match the token. Nothing is sent before that.
  *  2. Over a connection verified by that CA, the machine sends the token's secret.
- *  3. It receives a name, device IDs and a certificate, and writes them with a settings file.
+ *  3. The machine receives a name, device IDs and a certificate, and writes them with a settings
+ *     file.
  */
 
 import * as fs from 'node:fs';
@@ -34,7 +35,7 @@ import { type Invitation, parseToken } from './join-tokens.ts';
 
 export interface JoinOptions {
   readonly data: string;
-  /** By default the address from which it reaches the controller. */
+  /** By default the address from which the machine reaches the controller. */
   readonly host: string | undefined;
   readonly port: number;
   /** The disks' mount points. If empty, one device is created in the data folder. */
@@ -135,7 +136,7 @@ export async function connectTrusted(
   );
 }
 
-/** TLS would refuse these certificates too, but without saying which time it went by. */
+/** TLS would refuse these certificates too, but without saying which time it used. */
 export function checkClock(
   chain: readonly Pick<PeerCertificate, 'valid_from' | 'valid_to'>[],
   nowMs: number,

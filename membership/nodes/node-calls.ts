@@ -117,7 +117,9 @@ function lineOf(
   };
 }
 
-/** The ring could give both a replica. Machines on the loopback interface are simulated. */
+/**
+ * The ring could give both machines a replica. Machines on the loopback interface are simulated.
+ */
 export function whyHostIsTaken(map: Pick<ClusterMap, 'members'>, host: string): string | undefined {
   const member = isLoopback(host) ? undefined : map.members?.find((one) => one.host === host);
   return (

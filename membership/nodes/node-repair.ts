@@ -14,7 +14,7 @@ import { repairCalls } from './repair-calls.ts';
 
 export interface NodeRepairParts {
   readonly folder: DataFolder;
-  /** It grows when a map adds devices. */
+  /** The set grows when a map adds devices. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   readonly connect: MembershipParts['connect'];
   readonly context: MembershipContext & { readonly memoryBudget: MemoryBudget };

@@ -37,7 +37,7 @@ interface NodeSession {
   epoch: number;
 }
 
-/** A node adopts a map only after its operations on the previous one have ended. */
+/** A node adopts a map only after its operations on the previous map have ended. */
 const mapMsMax = 60_000;
 
 export class NodeSessions implements MapPublisher {
@@ -123,7 +123,10 @@ export class NodeSessions implements MapPublisher {
     return this.links.get(name);
   }
 
-  /** Of the connected nodes, and empty for each storage node that is not connected. */
+  /**
+   * The releases of the connected nodes, and an empty string for each storage node that is not
+   * connected.
+   */
   releases(): string[] {
     const { nodes, members = [] } = this.membership.map;
     const isMember = (node: string) => members.some(({ name }) => name === node);
@@ -142,7 +145,7 @@ export class NodeSessions implements MapPublisher {
     throw new Failure('unreachable', 'node-unreachable', message);
   }
 
-  /** Whether the map has this verified certificate's node. Those of `prepare` match by name. */
+  /** Whether the map has this verified certificate's node. Nodes from `prepare` match by name. */
   isNode({ raw, subject }: PeerCertificate): boolean {
     const { nodes, members = [] } = this.membership.map;
     const node = nodes.find(({ name }) => name === subject.CN);
@@ -156,7 +159,10 @@ export class NodeSessions implements MapPublisher {
     return this.refused.get(name);
   }
 
-  /** Refused nodes, and nodes with a newer map. A map is stored here first, so it was lost here. */
+  /**
+   * Refused nodes, and nodes with a newer map. A map is stored here first, so a newer map on a node
+   * means that this machine has lost that map.
+   */
   problems(): readonly string[] {
     const { epoch } = this.membership.map;
     const ahead = [...this.ahead].map(
@@ -232,7 +238,7 @@ export class NodeSessions implements MapPublisher {
   private check({ name, role }: NamedNode, socket: TLSSocket): void {
     const certificate = socket.getPeerCertificate();
     const node = this.membership.map.nodes.find((one) => one.name === name);
-    // Further API nodes of a prepared cluster have a copy of the first one's certificate.
+    // Further API nodes of a prepared cluster have a copy of the first API node's certificate.
     const isCopy = role === 'front' && node === undefined && certificate.subject?.CN === 'front';
     const isNamed = isCopy || certificate.subject?.CN === name;
     const isMember = this.membership.map.members?.some((one) => one.name === name) === true;

@@ -1,6 +1,6 @@
 /**
  * The controller as the witness of a storage node's devices. Only the controller can make calls, so
- * each `witness` call brings the testimony on the last statement, and waits for the next one.
+ * each `witness` call brings the testimony on the last statement, and waits for the next statement.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -49,7 +49,7 @@ export class NodeWitness {
   private readonly witnesses: Witnesses;
   private patienceMs = patienceMsMax;
   private failures = 0;
-  /** The controller's open call, and the statement that awaits its next one. */
+  /** The controller's open call, and the statement that awaits the controller's next call. */
   private next = Promise.withResolvers<Statement>();
   private answer: PromiseWithResolvers<Testimony> | undefined;
 

@@ -46,7 +46,7 @@ export interface PreparedFile {
 /** Storage nodes listen from this offset on, above the API node's ports. */
 const storageOffset = 10;
 
-/** Machines at one address, each with one device and zone, assigned to the regions in turn. */
+/** Machines at one address, each with one device and zone, assigned to the regions round-robin. */
 export function machinesAt(
   host: string,
   portBase: number,

@@ -9,26 +9,29 @@ import type { RecordState } from './replicated-record.ts';
 
 export interface MemberDevice {
   readonly id: number;
-  /** Its share of its file system. */
+  /** The device's share of its file system. */
   readonly sizeBytes: number;
-  /** The mark of its disk. Absent until its member, of release 0.5 or later, has reported it. */
+  /**
+   * The mark of the device's disk. Absent until the device's member, of release 0.5 or later, has
+   * reported the mark.
+   */
   readonly mark?: string;
-  /** The marks of the last disks that it had before, which are stale. */
+  /** The marks of the last disks that the device had before, which are stale. */
   readonly formerMarks?: readonly string[];
 }
 
 export interface MemberEntry {
   readonly name: string;
-  /** Random. A machine that replaces a removed member of the same name has another. */
+  /** Random. A machine that replaces a removed member of the same name has another ID. */
   readonly id: string;
   /**
-   * Its `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the first
-   * machine, otherwise `name`, with a suffix if a removed member had it.
+   * The member's `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the
+   * first machine, otherwise `name`, with a suffix if a removed member had that name.
    */
   readonly processName: string;
   readonly host: string;
   readonly portBase: number;
-  /** Its address before the last change. */
+  /** The member's address before the last change. */
   readonly movedFrom?: BaseAddress;
   readonly zone: number;
   readonly region: number;
@@ -37,7 +40,10 @@ export interface MemberEntry {
   /** `joining`: admitted, and not yet seen running. `leaving`: its devices are being drained. */
   readonly state: 'joining' | 'active' | 'leaving';
   readonly devices: readonly MemberDevice[];
-  /** Its devices were given their weights. From then on only an operator changes them. */
+  /**
+   * The member's devices were given their weights. From then on only an operator changes the
+   * weights.
+   */
   readonly isPlaced: boolean;
 }
 
@@ -103,7 +109,10 @@ export function withoutMembers(record: ClusterRecord, names: readonly string[]):
 export const wasRemoved = ({ former = [] }: ClusterRecord, id: string): boolean =>
   former.some((one) => one.id === id);
 
-/** A replacement lacks its predecessor's write logs, so its gateway must not pass for that one. */
+/**
+ * A replacement lacks its predecessor's write logs, so its gateway must not pass for the
+ * predecessor's gateway.
+ */
 export function processNameFor(
   { former = [] }: ClusterRecord,
   { name, id }: Pick<MemberEntry, 'name' | 'id'>,

@@ -19,7 +19,7 @@ export interface FormOptions {
   /** The members that stay, in order of joining. */
   readonly members: readonly MemberEntry[];
   readonly leaving: ReadonlySet<number>;
-  /** Whether so few devices would put two fragments of a stored blob on one. */
+  /** Whether so few devices would put two fragments of a stored blob on one device. */
   isTooNarrow?(devices: number): boolean;
   portOf(member: MemberEntry): number;
   readonly driveOf?: DriveOf | undefined;
@@ -54,7 +54,7 @@ const owns = (member: MemberEntry | undefined, id: number) =>
   member?.devices.some((one) => one.id === id) === true;
 
 /**
- * Without those that have left the ring. The first member has devices in the ring before it is
+ * Omits the devices that have left the ring. The first member has devices in the ring before it is
  * placed, and the ring has no slot yet for those that wait for their weight.
  */
 export function keptDevices(
@@ -91,7 +91,7 @@ function weighted(
       if (leaving.has(id)) continue;
       const known = devices.get(id);
       if (member.isPlaced) {
-        // Its disk may have moved here from another member.
+        // The device's disk may have moved here from another member.
         if (known) devices.set(id, { ...known, ...location });
         continue;
       }

@@ -27,11 +27,14 @@ export interface UpgradeEntry
     Pick<UpgradeReport, 'state' | 'done' | 'remaining' | 'step'> {
   /** When the step began. Stored, so that a controller that keeps restarting still times out. */
   readonly sinceUs?: number;
-  /** That member's launch ID before its restart. */
+  /** The current member's launch ID before its restart. */
   readonly launch?: string;
-  /** The cloud's problems before the upgrade, which do not stop it. */
+  /** The cloud's problems before the upgrade, which do not stop the upgrade. */
   readonly knownProblems: readonly string[];
-  /** The version that listed them, because releases word and find problems differently. */
+  /**
+   * The version that listed the known problems, because releases word and find problems
+   * differently.
+   */
   readonly knownTo?: string;
   readonly failure?: string;
 }
@@ -50,8 +53,8 @@ export const findUpgrade = (shared: Values): UpgradeEntry | undefined =>
   shared.get(upgradeKey) as UpgradeEntry | undefined;
 
 /**
- * The machine that is about to stop, or has. It gives up the virtual IP, fails the load balancer's
- * health check, and is not drained.
+ * The machine that is about to stop, or has stopped. It gives up the virtual IP, fails the load
+ * balancer's health check, and is not drained.
  */
 export function findOutOfService(shared: Values): string | undefined {
   const upgrade = findUpgrade(shared);

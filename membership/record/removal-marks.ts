@@ -4,7 +4,7 @@ import type { ClusterRecord } from './cluster-record.ts';
 
 const keyPrefix = 'lock-out.';
 
-/** Without `isMarked`, it takes back the mark of an earlier request to remove the member. */
+/** Without `isMarked`, this takes back the mark of an earlier request to remove the member. */
 export function withRemovalMark(
   record: ClusterRecord,
   id: string,
@@ -14,7 +14,7 @@ export function withRemovalMark(
   return { ...record, values: isMarked ? { ...values, [keyPrefix + id]: 0 } : values };
 }
 
-/** Those of the members that have left. */
+/** The marks of the members that have left. */
 export const removalMarksIn = ({ values, members }: ClusterRecord): RemovalMark[] =>
   Object.entries(values)
     .filter(

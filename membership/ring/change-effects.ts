@@ -1,4 +1,4 @@
-/** Carries out the questions and actions of a ring change. Nothing is decided here. */
+/** Runs the queries and actions of a ring change. Nothing is decided here. */
 import type { Replicator } from '#replicator';
 import { alignedWith } from '#ring';
 import type { ClusterMap } from '../cluster-map.ts';

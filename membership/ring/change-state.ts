@@ -1,4 +1,6 @@
-/** The state of a ring change, its phase, and what the operator's commands make of it. Pure. */
+/**
+ * The state of a ring change, its phase, and how the operator's commands alter that state. Pure.
+ */
 import { Failure } from '#common';
 import { alignedWith, countWaves, type Ring } from '#ring';
 import type { ClusterMap } from '../cluster-map.ts';
@@ -8,7 +10,9 @@ import { type Drain, noDrain } from './drained-devices.ts';
 import type { ApprovedRing } from './failure-domains.ts';
 import { noRefusals, type Refusals } from './refusals.ts';
 
-/** Only `change` is stored. After a restart, the actions that found the rest are repeated. */
+/**
+ * Only `change` is stored. After a restart, the actions that found the other fields are repeated.
+ */
 export interface ChangeState {
   readonly change: ChangeFile | undefined;
   /** The epoch of the last wave that all API nodes were seen to have adopted. */
@@ -17,7 +21,7 @@ export interface ChangeState {
   readonly releasedEpoch: number;
   readonly refusals: Refusals;
   readonly drain: Drain;
-  /** A wave has just left the map. `refusedBy` is empty if it was completed. */
+  /** A wave has just left the map. `refusedBy` is empty if the wave was completed. */
   readonly lastWave: { readonly refusedBy: readonly number[] } | undefined;
 }
 
@@ -78,7 +82,7 @@ export function activeChange({ change }: ChangeState): ChangeFile {
   throw new Failure('missing', 'no-ring-change', message);
 }
 
-/** A new change, which takes the place of one that is running. */
+/** A new change, which takes the place of a running change. */
 export function begun(
   state: ChangeState,
   { target, ...planned }: PlannedChange,

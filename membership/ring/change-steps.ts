@@ -6,7 +6,7 @@ import type { ChangeFile } from '../folder/change-file.ts';
 export const base64 = (ring: Ring): string => encodeRingFile(ring).toString('base64');
 export const ringIn = (text: string): Ring => decodeRingFile(Buffer.from(text, 'base64'));
 
-/** An undo keeps the added devices if one of the others is lost, since they may now be needed. */
+/** An undo keeps the added devices if another device is lost, since they may now be needed. */
 export function originAfterLoss(change: ChangeFile, lost: ReadonlySet<number>): Ring {
   const origin = ringIn(change.from);
   if (![...lost].some((id) => origin.devices[id]?.weight)) return origin;

@@ -30,11 +30,13 @@ export const surveyEmpty = (disks: DeviceDisks): ClassSurvey => ({
 
 export interface SurveyParts {
   readonly ring: Ring;
-  /** The target of a running change. One that gives up the SSDs has already moved some data. */
+  /**
+   * The target of a running change. A change that gives up the SSDs has already moved some data.
+   */
   readonly goal: Pick<Ring, 'classes'>;
   readonly disks: DeviceDisks;
   readonly replicator: Pick<Replicator, 'measure'>;
-  /** The operator has named a class, so the detected ones may all be the same. */
+  /** The operator has named a class, so the detected classes may all be the same. */
   readonly isCorrected?: boolean;
 }
 
@@ -50,7 +52,7 @@ export async function surveyClasses(parts: SurveyParts): Promise<ClassSurvey> {
 export const usesSsds = ({ classes }: Pick<Ring, 'classes'>): boolean =>
   classes?.includes('ssd') === true;
 
-/** Lets a trial plan give up the class of the SSDs as the real one will. It calls no device. */
+/** Lets a trial plan give up the class of the SSDs as the real plan will. It calls no device. */
 export function trialGrowth(ring: Ring, all: DeviceDisks): Growth | undefined {
   if (!usesSsds(ring)) return undefined;
   const disks = new Map([...all].filter(([, { state }]) => state !== 'failed'));
@@ -61,7 +63,7 @@ type RingDisks = Pick<SurveyParts, 'ring' | 'disks'>;
 
 function surveyOf({ ring, disks }: RingDisks, ssd: number): ClassSurvey {
   const { detected, sizes } = surveyEmpty(disks);
-  // A device names no drive until it has looked them up.
+  // A device names no drive until it has looked up its drives.
   const isKnown = (id: number) =>
     Boolean(disks.get(id)?.disk?.drives.length) || ring.devices[id]?.detectedClass === undefined;
   return {
@@ -82,7 +84,7 @@ function bytesOnSsds({ ring, disks }: RingDisks): number {
   return answered.length === 0 ? 0 : (usedBytes * weightOf(ssds)) / weightOf(answered);
 }
 
-/** With all replicas. */
+/** The size includes all replicas. */
 async function sampleOrdinaryBytes({ ring, replicator }: SurveyParts): Promise<number> {
   const { partPower, classes, replicaCount } = ring;
   const length = Math.min(sampledMax, 2 ** partPower);

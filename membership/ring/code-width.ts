@@ -23,7 +23,9 @@ export interface CodeSources {
   readonly census?: Pick<Census, 'latest' | 'listCodes'> | undefined;
 }
 
-/** Those of stored blobs, and those of the storage policies and buckets that fit the ring. */
+/**
+ * The codes of stored blobs, and the codes of the storage policies and buckets that fit the ring.
+ */
 export function codesInUse(
   { replicator, policies, membership, census }: CodeSources,
   ring = membership.view,
@@ -35,7 +37,9 @@ export function codesInUse(
   return [...stored, ...usable.map(({ code }) => code), ...ofBuckets.filter(fits)];
 }
 
-/** Before a change is judged. The replicator learns of a bucket's code only from its blobs. */
+/**
+ * Called before a change is judged. The replicator learns of a bucket's code only from its blobs.
+ */
 export async function bucketCodes({ census }: Pick<CodeSources, 'census'>): Promise<Code[]> {
   return (await census?.listCodes()) ?? [];
 }

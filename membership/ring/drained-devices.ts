@@ -1,4 +1,4 @@
-/** Whether the drained devices are empty, and what keeps them from it. */
+/** Whether the drained devices are empty, and what keeps them from emptying. */
 import type { Replicator } from '#replicator';
 import type { Entry, Ring } from '#ring';
 import type { DeviceDisks } from './hardware.ts';
@@ -6,9 +6,9 @@ import type { DeviceDisks } from './hardware.ts';
 export interface Drain {
   /** The devices without weight that still have data. */
   readonly leaving: readonly number[];
-  /** A copy is released only when its primaries have it. These are full. */
+  /** A copy is released only when its primaries have it. These primaries are full. */
   readonly full: readonly Entry[];
-  /** And these do not answer. */
+  /** These primaries do not answer. */
   readonly absent: readonly number[];
 }
 

@@ -23,13 +23,13 @@ export interface Sites {
 export type Domains = Readonly<Record<FailureDomain, readonly ReadonlySet<number>[]>>;
 
 declare const approved: unique symbol;
-/** The target of a ring change. Only `status/survival.ts` makes one. */
+/** The target of a ring change. Only `status/survival.ts` creates this type. */
 export type ApprovedRing = Ring & { readonly [approved]: true };
 
 export const zoneName = ({ region, zone }: Pick<RingDevice, 'region' | 'zone'>): string =>
   `r${region}z${zone}`;
 
-/** As the ring records it, which knows no disks. */
+/** The place as the ring records it. The ring knows no disks. */
 export const placeInRing = (device: RingDevice): Place => ({
   region: device.region,
   zone: zoneName(device),
@@ -72,7 +72,7 @@ export function domainsOf({ devices }: Pick<RingView, 'devices'>, sites: Sites):
   return Object.fromEntries(failureDomains.map((one) => [one, groupsOf(one)])) as never;
 }
 
-/** Null stands for no domain, and is smaller than any. */
+/** Null stands for no domain, and is smaller than any domain. */
 export function isSmaller(one: FailureDomain | null, other: FailureDomain | null): boolean {
   const rankOf = (domain: FailureDomain | null) =>
     domain === null ? failureDomains.length : failureDomains.indexOf(domain);

@@ -21,7 +21,7 @@ export interface DeviceDisk {
 /** By ring ID. */
 export type DeviceDisks = ReadonlyMap<number, DeviceDisk>;
 
-/** The lowest ID among the devices that one drive's failure can take along with this one. */
+/** The lowest ID among the devices that one drive's failure can take along with this device. */
 export type DriveOf = (id: number) => number;
 
 const answerMsMax = 5_000;

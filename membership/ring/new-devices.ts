@@ -1,4 +1,4 @@
-/** Added devices, and their weights: the same for each byte as the devices in use have. Pure. */
+/** Added devices, and their weights: the same weight per byte as the devices in use have. Pure. */
 import { sumOf } from '#common';
 import { newMark, Ring, type RingDevice } from '#ring';
 import { type DeviceDisks, sizesOf } from './hardware.ts';
@@ -23,7 +23,7 @@ export const isNewDevice = (device: RingDevice | undefined): device is RingDevic
 
 export const roundWeight = (weight: number): number => Number(weight.toPrecision(3));
 
-/** By device name. A device that does not answer, or has no space, gets none. */
+/** By device name. A device that does not answer, or has no space, gets no weight. */
 export function newWeights({ devices }: Ring, disks: DeviceDisks): Record<string, number> {
   const isCounted = (id: number) => (devices[id]?.weight ?? 0) > 0 || isNewDevice(devices[id]);
   const sizes = sizesOf(new Map([...disks].filter(([id]) => isCounted(id))));

@@ -4,14 +4,14 @@
  *  1. The ring gets the partitions and fragment tables of the target, which moves nothing.
  *  2. A wave begins: the map has both rings, and moving partitions have the owners of both.
  *  3. The replicator fills the new owners. When all partitions and fragments of the wave have
- *     settled, it copies the fences. If an owner has no room, see `refusals.ts`.
+ *     settled, the replicator copies the fences. If an owner has no room, see `refusals.ts`.
  *  4. The wave ends: only the next ring is in force. Old copies are removed in the background, or
  *     before the next wave if a disk is nearly full.
  *  5. The target replaces the ring once old copies are released and drained devices are empty.
  *     Their disks can then be pulled, and the next plan finds no data already in place.
  *
- * A pause lets the running wave finish. An undo abandons it, and returns to the initial ring in
- * waves. Each step is stored before it is taken, so the change continues after a crash.
+ * A pause lets the running wave finish. An undo abandons the wave, and returns to the initial ring
+ * in waves. Each step is stored before it is taken, so the change continues after a crash.
  */
 import type { Replicator } from '#replicator';
 import { alignedWith, nextWave, Ring } from '#ring';
@@ -52,7 +52,7 @@ export interface Situation extends ChangeContext {
   readonly nowMs: number;
 }
 
-/** These only read, so the machine asks for them where it needs the answer. */
+/** Questions only read, so the state machine asks each where it needs the answer. */
 export type Question =
   | { readonly name: 'survey-disks'; readonly goal?: Ring }
   | { readonly name: 'survey-drain'; readonly survey: Survey };
@@ -65,7 +65,7 @@ export type Action =
   | { readonly name: 'begin-wave'; readonly next: Ring }
   | { readonly name: 'confirm-wave'; readonly epoch: number }
   | { readonly name: 'end-wave'; readonly next: Ring }
-  /** For an undo, if no device has refused the wave. */
+  /** The wave is abandoned for an undo if no device has refused the wave. */
   | { readonly name: 'abandon-wave'; readonly refusedBy: readonly number[] }
   | { readonly name: 'release'; readonly epoch: number }
   | { readonly name: 'finish'; readonly ring: Ring };
@@ -156,8 +156,8 @@ function onceDrained(state: ChangeState, drain: Drain, rings: ChangeRings): Acti
 }
 
 /**
- * The state after an action that has taken time. `state` and `context` are those at its end, so a
- * command that came meanwhile keeps its effect.
+ * The state after an action that has taken time. `state` and `context` are from the end of the
+ * action, so a command that came meanwhile keeps its effect.
  */
 export function stateAfter(
   action: Action,
@@ -191,7 +191,7 @@ export function stateAfter(
   }
 }
 
-/** The state in which an action begins. Nothing can come between the decision and this. */
+/** The state in which an action begins. Nothing can come between the decision and this state. */
 export function stateBefore(action: Action, state: ChangeState): ChangeState {
   switch (action.name) {
     case 'note':

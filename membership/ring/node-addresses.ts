@@ -22,8 +22,8 @@ export function withNodeAddresses(ring: Ring, nodes: readonly ClusterNode[]): Ri
 }
 
 /**
- * Whether the ring has a device in another zone or region than its member, or devices on one
- * machine that are on several, or the reverse.
+ * Whether the ring has a device in another zone or region than its member, or puts devices on one
+ * machine that are in fact on several, or the reverse.
  */
 export function isMisplaced({ devices }: Ring, nodes: readonly ClusterNode[]): boolean {
   const owned = [...nodesByDevice(nodes)].flatMap(([id, node]) =>
@@ -35,7 +35,8 @@ export function isMisplaced({ devices }: Ring, nodes: readonly ClusterNode[]): b
   // The zones of an only machine stand for its drives.
   if (new Set(used.map(({ node }) => node)).size < 2) return false;
   return [...Map.groupBy(used, ({ node }) => node)].some(([node, own]) => {
-    // So do those of a first member whose storage nodes were converted, which moves no data.
+    // So do the zones of a first member whose storage nodes were converted, since a conversion
+    // moves no data.
     if (new Set(own.map(({ device }) => device.zone)).size > 1) return false;
     return own.some(({ device }) => zoneName(device) !== zoneName(locate(device, node)));
   });

@@ -2,8 +2,10 @@
  * What a ring change does about devices that refuse its copies. A wave's size is only an estimate.
  * Pure.
  *
- *  1. The wave is abandoned, and the moves to other devices go first. They may relieve this one.
- *  2. When no others are left, half of its moves get another receiver, or stay where they are.
+ *  1. The wave is abandoned, and the moves to other devices go first. They may relieve the refusing
+ *     device.
+ *  2. When no other moves are left, half of the moves to that device get another receiver, or stay
+ *     where they are.
  *  3. The rest is tried again after a pause, in which compaction may free space.
  *
  * Moves that no other device may take wait between waves, where garbage is collected and handoffs
@@ -14,7 +16,7 @@ import type { DeviceDisks } from './hardware.ts';
 import { type ChangeRings, divert } from './space.ts';
 
 export interface Refusals {
-  /** The devices that have refused a wave since one last ended. */
+  /** The devices that have refused a wave since a wave last ended. */
   readonly devices: readonly number[];
   readonly stall?: Stall;
 }
@@ -39,7 +41,7 @@ export const noRefusals: Refusals = { devices: [] };
 const pauseMsMin = 1000;
 const pauseMsMax = 600_000;
 
-/** Also returns a target that asks less of the devices, if one is due. */
+/** Also returns a target that asks less of the devices, if such a target is due. */
 export function withRefusal(
   before: Refusals,
   { devices, rings, nowMs }: AbandonedWave,

@@ -110,7 +110,7 @@ export class RingChange {
   }
 
   /**
-   * Begins a change, in place of one that is running. No wave begins or ends during `plan`. If that
+   * Begins a change, in place of a running change. No wave begins or ends during `plan`. If `plan`
    * returns nothing, the running change ends at the ring that it has reached.
    */
   redirect(plan: () => Promise<PlannedChange | undefined>): Promise<void> {
@@ -122,8 +122,8 @@ export class RingChange {
   }
 
   /**
-   * Returns to the ring before the wave. Its owners have taken part in every write of replicas.
-   * The fragments of that time are on handoffs then.
+   * Returns to the ring before the wave. That ring's owners have taken part in every write of
+   * replicas. Fragments that were written during the wave are then on handoffs.
    */
   abandonWave(signal: AbortSignal): Promise<void> {
     return perform({ name: 'abandon-wave', refusedBy: [] }, this.parts, signal);
@@ -144,7 +144,9 @@ export class RingChange {
     return isActive(this.state.change) || this.parts.membership.map.next !== undefined;
   }
 
-  /** Too late for a pause or an undo, because a device that leaves the ring is closed. */
+  /**
+   * Whether it is too late for a pause or an undo, because a device that leaves the ring is closed.
+   */
   get isEnding(): boolean {
     const { change } = this.state;
     if (this.action?.name === 'finish') return true;
@@ -201,10 +203,10 @@ export class RingChange {
     if (release !== undefined) await this.take(release, signal);
   }
 
-  /** A step issues at most one map. It returns a release that is due. */
+  /** A step issues at most one map. The step returns a release that is due. */
   private async step(signal: AbortSignal): Promise<Action | undefined> {
     const { membership, replicator } = this.parts;
-    // A new controller first adopts the last one's map.
+    // A new controller first adopts the previous controller's map.
     if (membership.isMember) await membership.whileUnchanged(async () => undefined);
     for (let survey: Survey | undefined; ;) {
       const { state } = this;
@@ -242,7 +244,10 @@ export class RingChange {
     this.enter(begun(this.state, planned, this.context()));
   }
 
-  /** The only way to another state. It stores the change, if that differs. */
+  /**
+   * Every change of state goes through here. Stores the ring change if it differs from the stored
+   * one.
+   */
   private enter(state: ChangeState): void {
     if (state.change === undefined || state.change === this.state.change) {
       this.state = state;

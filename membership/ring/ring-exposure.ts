@@ -13,12 +13,15 @@ type Devices = ReadonlySet<number>;
 
 interface ReplicaGroup {
   readonly owners: readonly number[];
-  /** While a replica moves, these can form a quorum without the others. */
+  /** While a replica moves, these owners can form a quorum without the others. */
   readonly staying: readonly number[] | undefined;
   partitions: number;
 }
 
-/** A set of devices that holds the fragments of a blob, and the fraction of blobs that have it. */
+/**
+ * A set of devices that holds the fragments of a blob, and the fraction of blobs that have this
+ * set.
+ */
 interface Stripe {
   readonly owners: readonly number[];
   readonly fraction: number;
@@ -30,7 +33,7 @@ export type CodeEffect = (typeof codeEffects)[number];
 
 /** Fragments are placed at random, so this many partitions stand for a larger ring. */
 const fragmentSamplesMax = 1024;
-/** Placing a sample visits every device, so a large cluster takes fewer. */
+/** Placing a sample visits every device, so a large cluster takes fewer samples. */
 const fragmentSamplesMin = 64;
 const sampledDevicesMax = 32_768;
 
@@ -74,7 +77,10 @@ class RingExposure {
     return this.count(devices, () => true);
   }
 
-  /** Partitions whose writes these devices can acknowledge alone. `on` limits it to one device. */
+  /**
+   * Partitions whose writes these devices can acknowledge alone. `on` limits the count to one
+   * device.
+   */
   withMajorityOn(devices: Devices, on?: number): number {
     return this.count(on === undefined ? devices : [on], (group) => isMajority(group, devices));
   }
@@ -93,19 +99,20 @@ class RingExposure {
   }
 
   /**
-   * Those of `refilling` that cannot be refilled, because the `damaged` owners of one of their
-   * partitions could have acknowledged a write alone. An only replica has nothing to wait for.
+   * The devices of `refilling` that cannot be refilled, because the `damaged` owners of one of
+   * their partitions could have acknowledged a write alone. An only replica has nothing to wait
+   * for.
    */
   withoutSources(refilling: Devices, damaged: Devices): Devices {
     return this.owning(refilling, (one) => one.owners.length > 1 && isMajority(one, damaged));
   }
 
-  /** Those of `devices` that own a partition whose owners are all `damaged`. */
+  /** The `devices` that own a partition whose owners are all `damaged`. */
   ownersOfAllOn(devices: Devices, damaged: Devices): Devices {
     return this.owning(devices, ({ owners }) => among(owners, damaged) === owners.length);
   }
 
-  /** The owners of the partitions of `devices`, themselves included. */
+  /** The owners of the partitions of `devices`, including `devices` themselves. */
   sharingWith(devices: Devices): Devices {
     return new Set([...this.touching(devices)].flatMap(({ owners }) => owners));
   }
@@ -150,14 +157,14 @@ class RingExposure {
     return codeEffects.find((effect) => effects.includes(effect));
   }
 
-  /** By device, the bytes that it stores for each byte of replicated data. */
+  /** By device, the bytes that the device stores for each byte of replicated data. */
   replicaShares(): ReadonlyMap<number, number> {
     const shareOf = (id: number) => this.withReplicaOn(new Set([id])) / this.view.partitionCount;
     this.shares ??= new Map([...this.groupsOf.keys()].map((id) => [id, shareOf(id)]));
     return this.shares;
   }
 
-  /** The same for coded data. */
+  /** Like `replicaShares`, for erasure-coded data. */
   fragmentShares({ k, m }: Code): ReadonlyMap<number, number> {
     const shares = new Map<number, number>();
     const table = tableOf(this.view, k + m);

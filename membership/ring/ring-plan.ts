@@ -42,7 +42,7 @@ export interface PlanParts {
   readonly nodeOf: (device: number) => string;
   /** Devices that are unreachable or being refilled. */
   readonly unhealthy: UnhealthyDevices;
-  /** Without them, the plan does not say whether it fits. */
+  /** Without the disks, the plan does not say whether the change fits. */
   readonly disks?: DeviceDisks;
   /** The operator named no weight, so a disk may get less than its share if that does not fit. */
   readonly mayFallShort?: boolean;
@@ -55,7 +55,7 @@ export interface Hardware {
   /** The first member, if there are members: see `buildClusterRing`. */
   readonly majorityOn?: string | undefined;
   readonly driveOf?: DriveOf | undefined;
-  /** Without it, the ring gets no further fragment table or partition. */
+  /** If absent, the ring gets no further fragment table or partition. */
   readonly growth?: Growth | undefined;
 }
 
@@ -64,7 +64,7 @@ export function majorityMachineOf({ members, nodes }: ClusterMap): string | unde
   return first && machineOf({ ip: first.host, port: first.port });
 }
 
-/** The requested ring, with as few moves as possible from the one that a change has `reached`. */
+/** The requested ring, with as few moves as possible from the ring that a change has `reached`. */
 export function targetOf(
   ring: Ring,
   request: RingChangeRequest,
@@ -121,7 +121,7 @@ export function buildForHardware(spec: RingSpec, old: Ring | undefined, hardware
   return growRing({ spec: zoned, old, growth, majorityOn, driveOf }, build);
 }
 
-/** The moves of the replicas, and then those of each stored code's width. */
+/** The moves of the replicas, and then the moves for each stored code's width. */
 export function movesByTable(
   replicator: Pick<Replicator, 'status'>,
   { ring, target }: Pick<PlanParts, 'ring' | 'target'>,
@@ -257,7 +257,7 @@ function addMoves(
     sums.bytes += bytes;
     add(sums.arriving, target, bytes);
     if (leaver >= 0) add(sums.leaving, leaver, bytes);
-    // A replica is copied from the first healthy owner, and a fragment from its former one.
+    // A replica is copied from the first healthy owner, and a fragment from its former owner.
     const owners = ring.primaries(partition).map(({ id }) => id);
     const sources = width === undefined ? owners : [leaver, ...owners];
     const source = sources.find((id) => !unhealthy.has(id));

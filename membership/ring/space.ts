@@ -1,7 +1,7 @@
 /**
  * The model of space behind every question of room in a ring change. Pure.
  *
- * Room belongs to a file system, whose devices share it. A device has none while it is full or
+ * Room belongs to a file system, whose devices share it. A device has no room while it is full or
  * refuses a wave, whatever it reports. What leaves a disk is released only after its wave.
  */
 import { sumOf } from '#common';
@@ -11,9 +11,9 @@ import { deviceName } from '../folder/device-name.ts';
 import { type DeviceDisks, drivesOf, fileSystemOf } from './hardware.ts';
 
 const namedMax = 8;
-/** From this share on, a disk is nearly full, as `status` warns too. */
+/** From this share of its space on, a disk is nearly full, as `status` warns too. */
 const tightShare = 0.8;
-/** A change that nobody needs, such as a drain, fills no file system beyond this. */
+/** A change that nobody needs, such as a drain, fills no file system beyond this percentage. */
 export const fullPercentMax = 85;
 
 export interface ChangeRings {
@@ -30,7 +30,7 @@ export interface FileSystemSpace {
 
 /** In bytes, by ring ID. */
 export interface DeviceBytes {
-  /** An estimate of what the present ring assigns to it. Only the ratios matter. */
+  /** An estimate of what the present ring assigns to each device. Only the ratios matter. */
   readonly assigned: ReadonlyMap<number, number>;
   readonly arriving: ReadonlyMap<number, number>;
   readonly leaving: ReadonlyMap<number, number>;
@@ -46,7 +46,7 @@ export function fileSystemsOf(disks: DeviceDisks): FileSystemSpace[] {
   }));
 }
 
-/** The disks, with no room on those that are full or `refusing`. */
+/** The disks, with no room on the disks that are full or `refusing`. */
 export const roomOf = (disks: DeviceDisks, refusing: readonly number[]): DeviceDisks =>
   new Map(
     [...disks].map(([id, one]) => [
@@ -55,7 +55,7 @@ export const roomOf = (disks: DeviceDisks, refusing: readonly number[]): DeviceD
     ]),
   );
 
-/** If so, a wave's space is released before the next wave begins. */
+/** Whether a disk is nearly full. If so, a wave's space is released before the next wave begins. */
 export const isTight = (disks: DeviceDisks): boolean =>
   disks.values().some((one) => one.usedBytes > tightShare * (one.usedBytes + one.freeBytes));
 
@@ -75,7 +75,10 @@ export function findTightDisk(
 export const isOverfilled = ({ usedBytes, freeBytes }: FileSystemSpace, arrivingBytes: number) =>
   arrivingBytes > 0 && 100 * (usedBytes + arrivingBytes) > fullPercentMax * (usedBytes + freeBytes);
 
-/** The target with these entries on devices that have room; undefined if none may take any. */
+/**
+ * The target with these entries on devices that have room; undefined if no device may take any
+ * entry.
+ */
 export function divert(
   { current, target, disks }: ChangeRings,
   entries: readonly Entry[],
@@ -86,7 +89,7 @@ export function divert(
 }
 
 /**
- * Waves release what leaves a disk, so only the difference must fit. What it stores beyond its
+ * Waves release what leaves a disk, so only the difference must fit. What a disk stores beyond its
  * assignment needs no further room: handoffs go back, and a running wave's copies have arrived.
  * `optionalShareOf` what arrives on a device need not fit either.
  */

@@ -86,7 +86,7 @@ export function capacityOf(
   };
 }
 
-/** A full class overflows to the other. Their space adds up unless they share devices. */
+/** A full class overflows to the other class. Their space adds up unless they share devices. */
 function withOverflow({ classes }: Ring, ssd: PolicyCapacity, hdd: PolicyCapacity): PolicyCapacity {
   const larger = ssd.freeBytes > hdd.freeBytes ? ssd : hdd;
   if (classes?.length !== diskClasses.length) return larger;

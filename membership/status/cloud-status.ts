@@ -21,7 +21,10 @@ import type { Problem } from './problem-kinds.ts';
 
 export interface CloudServiceStatus {
   readonly name: string;
-  /** `waiting`: a service that it needs has failed. `disabled`: `--only storage` leaves it out. */
+  /**
+   * `waiting`: a service that this service needs has failed. `disabled`: `--only storage` leaves
+   * the service out.
+   */
   readonly state: 'running' | 'failed' | 'waiting' | 'disabled';
   readonly waitsFor?: string;
   readonly cause?: string;
@@ -52,13 +55,13 @@ export type DeviceCondition =
 
 export interface RingDeviceStatus {
   readonly name: string;
-  /** The device's machine; `controller` stands for this one. */
+  /** The device's machine; `controller` stands for this machine. */
   readonly node: string;
   readonly region: number;
   readonly zone: number;
   /** A weight of 0 marks a new or drained device. */
   readonly weight: number;
-  /** As the operator chose it, or else as detected. Absent while unknown. */
+  /** The class as the operator chose it, or else as detected. Absent while unknown. */
   readonly class?: 'ssd' | 'hdd' | undefined;
   readonly state: DeviceState;
   readonly condition: DeviceCondition;
@@ -68,7 +71,7 @@ export interface RingDeviceStatus {
   /** The index and the reserve, beside `usedBytes`. */
   readonly overheadBytes?: number;
   readonly freeBytes: number;
-  /** The size of its file system. Absent for a failed device, and before release 0.7. */
+  /** The size of the device's file system. Absent for a failed device, and before release 0.7. */
   readonly totalBytes?: number;
   readonly rows: number;
   readonly blobs: number;
@@ -79,7 +82,7 @@ export interface RingDeviceStatus {
   readonly refilled?: {
     readonly done: number;
     readonly partitions: number;
-    /** It has an earlier state of its data, as after the restore of a snapshot. */
+    /** The device has an earlier state of its data, as after the restore of a snapshot. */
     readonly rolledBack?: true;
   };
   /** Damage that the device has detected. */
@@ -87,18 +90,18 @@ export interface RingDeviceStatus {
   readonly error?: string;
   /** The machine is unreachable, so `failed` does not imply a bad disk. */
   readonly offline?: true;
-  /** It may lack writes from the time when its machine was down. */
+  /** The device may lack writes from the time when its machine was down. */
   readonly catchingUp?: true;
-  /** It catches up after a refill, and its erasure-coded fragments are not all rebuilt. */
+  /** The device catches up after a refill, and its erasure-coded fragments are not all rebuilt. */
   readonly lacksFragments?: true;
-  /** Its disk was replaced by another and has come back. */
+  /** The device's former disk, which was replaced, has come back. */
   readonly outdated?: true;
   /** Stopped by `pileus disk stop`. */
   readonly stopped?: true;
   readonly opening?: true;
   /** Given up with its data. `CloudStatus.devices` omits such a device. */
   readonly removed?: true;
-  /** Control characters in its texts are escaped. */
+  /** Control characters in the disk's texts are escaped. */
   readonly disk?: DiskStatus;
   /** The last reported `disk` of a device that no longer responds. */
   readonly lastDisk?: DiskStatus;
@@ -115,7 +118,9 @@ export interface RepairSummary {
   /** The sum over all devices. */
   readonly healed: number;
   readonly scrubbedBytes: number;
-  /** The oldest of the devices' last complete scrubs; null while one has none. */
+  /**
+   * The oldest of the devices' last complete scrubs; null while a device has had no complete scrub.
+   */
   readonly scrubbedAt?: string | null;
   /** The state of erasure-coded blobs. */
   readonly fragments: {
@@ -132,7 +137,7 @@ export interface RepairSummary {
     readonly searchedSecondsAgo: number | undefined;
     readonly mode: 'on' | 'report' | 'off';
     readonly suspects: number;
-    /** Those that are kept for `replicator.orphanKeepMs`. */
+    /** The unreferenced blobs that are kept for `replicator.orphanKeepMs`. */
     readonly condemned: number;
     /** Unreferenced blobs that remain, in `report` mode or because collection is blocked. */
     readonly due: number;
@@ -156,7 +161,7 @@ export interface MissingRequirement {
   readonly what: string;
   readonly reason: string;
   readonly advice: string;
-  /** It is being installed or built. */
+  /** The requirement is being installed or built. */
   readonly coming: boolean;
 }
 
@@ -167,13 +172,13 @@ export interface CloudStatus {
   readonly problems: readonly string[];
   /** `problems`, each with its kind and subject. A controller of release 0.6 omits it. */
   readonly problemDetails?: readonly Problem[];
-  /** Those of `problems` that concern a device or its machine. */
+  /** The entries of `problems` that concern a device or its machine. */
   readonly problemsByDevice: Readonly<Record<string, readonly string[]>>;
-  /** Failing background work of this process and its peers. `problems` lists it too. */
+  /** Failing background work of this process and its peers. `problems` lists this work too. */
   readonly failingWork: readonly NodeWork[];
   /** The clouds that `pileus region join` has connected, including this one. */
   readonly joinedRegions?: readonly JoinedRegionStatus[];
-  /** Absent while it is unknown. */
+  /** Absent while the state of backups is unknown. */
   readonly backup?: BackupStatus | undefined;
   readonly replicas: number;
   /** Added disks raise `replicas`. */
@@ -189,14 +194,14 @@ export interface CloudStatus {
   readonly pid: number;
   readonly processes: readonly ProcessStatus[];
   readonly version: string;
-  /** Null if the installation does not record it. */
+  /** Null if the installation does not record the commit. */
   readonly commit: string | null;
   readonly machines: readonly ClusterMachineStatus[];
   /** The ring's regions. Their `ifLost` covers stored data. */
   readonly regions: readonly RingRegionStatus[];
   readonly redundancy: RedundancyStatus;
   readonly resilience: Resilience;
-  /** Only of a cloud with one machine. */
+  /** Present only in a cloud with one machine. */
   readonly diskLoss?: {
     /** All data stays available after the loss of any one drive that holds devices. */
     readonly survives: boolean;
@@ -208,13 +213,13 @@ export interface CloudStatus {
     readonly isUnknown: boolean;
     /** The outages and data loss that the worst drive's failure would cause. */
     readonly consequences: readonly Consequence[];
-    /** Those of `notes` that name the drives with several replicas, or the unused devices. */
+    /** The entries of `notes` that name the drives with several replicas, or the unused devices. */
     readonly notes: readonly string[];
     /** Present while the data disks have all keys, the settings and the database. */
     readonly dataFolderCopy?: { readonly isKeyExported: boolean };
   };
   readonly capacity: CapacityStatus;
-  /** Absent while it is unknown. */
+  /** Absent while the use of space is unknown. */
   readonly space?: SpaceStatus | undefined;
   readonly devices: readonly RingDeviceStatus[];
   /** Replaced devices whose refill cannot finish until `pileus disk accept-loss`. */

@@ -12,7 +12,9 @@ export interface CodeForecast {
   readonly code: Code;
   /** The largest domain of which any one may be lost with enough fragments left. */
   readonly survives: FailureDomain | null;
-  /** What it should survive: as much as the replicas, and one of several machines or disks. */
+  /**
+   * What the code should survive: as much as the replicas, and one of several machines or disks.
+   */
   readonly largest: FailureDomain;
   /** What the replicas survive and this code does not. */
   readonly lowers?: string | undefined;
@@ -23,15 +25,18 @@ interface Hardware {
   readonly sites: Sites;
 }
 
-/** First those that survive two failed disks, as three replicas do. Narrow ones come first. */
+/**
+ * The first group has the codes that survive two failed disks, as three replicas do. Narrow codes
+ * come first.
+ */
 const candidates: readonly (readonly Code[])[] = [
   [2, 3, 4, 6].map((k) => ({ k, m: 2 })).concat({ k: 8, m: 3 }),
   [2, 3].map((k) => ({ k, m: 1 })),
 ];
-/** A wider code reads more disks, so it must hold this much more. */
+/** A wider code reads more disks, so it must hold this much more data. */
 const gainMin = 1.05;
 
-/** The code that holds the most, among those that survive what they should. */
+/** The code that holds the most data, among the codes that survive what they should. */
 export function chooseCode(hardware: Hardware): CodeForecast {
   const width = weightedDevices(hardware.ring);
   const fitting = candidates.map((codes) =>
@@ -42,7 +47,7 @@ export function chooseCode(hardware: Hardware): CodeForecast {
   );
   // A code that keeps its data may still lack the spare device to take new objects meanwhile.
   const harmless = fitting.map((some) => some.filter(({ lowers }) => lowers === undefined));
-  // A wider one would store a hard disk's share on an SSD.
+  // A wider code would store a hard disk's share on an SSD.
   const bulk = harmless.map((some) => some.filter(({ code }) => isOnHardDisks(hardware, code)));
   const groups = [...bulk, ...harmless, ...fitting];
   const [first, ...others] = groups.find(({ length }) => length > 0) ?? [];
@@ -66,12 +71,16 @@ export function judgeCode(hardware: Hardware, code: Code): CodeForecast {
     domainsOf(ring, sites),
     ({ devices: lost }) => exposureOf(ring).effectOn(code, { lost, missing: lost }) !== 'lost',
   );
-  // Compared with replicas alone, or one bucket's weak code would let every other pass.
+  // The code is compared with replicas alone, or one bucket's weak code would let every other code
+  // pass.
   const lowers = findLowering(intact(ring, []), intact(ring, [code]), sites);
   return { code, survives, largest: goalOf(hardware), lowers };
 }
 
-/** Replicas on two machines need the first one, but a copy outlives it, and so must a code. */
+/**
+ * Replicas on two machines need the first machine to serve, but a copy survives that machine's
+ * loss, and so must a code.
+ */
 function goalOf({ ring, sites }: Hardware): FailureDomain {
   const used = domainsOf({ devices: ring.devices.filter((one) => one?.weight) }, sites);
   const several = used.machine.length > 1 ? 'machine' : used.disk.length > 1 ? 'disk' : 'device';

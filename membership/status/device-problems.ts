@@ -10,7 +10,7 @@ import type { Problem } from './problem-kinds.ts';
 export interface DeviceProblem extends Problem {
   /** While every partition has a quorum, even a single machine's `/health` answers 200. */
   readonly isTolerated: boolean;
-  /** The devices that it is about. */
+  /** The devices that the problem concerns. */
   readonly devices?: readonly string[];
 }
 
@@ -22,7 +22,7 @@ export interface DeviceProblemContext {
   readonly replicas: number;
   /** Devices whose refill has too few replicas to copy from. */
   readonly blockedRefills: readonly string[];
-  /** The remedy while a loss must be accepted or undone, which replaces every other. */
+  /** The remedy while a loss must be accepted or undone, which replaces every other remedy. */
   readonly recovery: string | undefined;
   /** The devices that are expected back suffice, so no loss needs to be accepted. */
   readonly isRecoveryLossless: boolean;
@@ -95,7 +95,7 @@ function problemsOf(device: RingDeviceStatus, setting: Setting): Finding[] {
       ),
     );
   if (refilled !== undefined) problems.push(refillProblem(name, refilled, setting));
-  // In a cluster, the line about its machine says so.
+  // In a cluster, the line about the device's machine reports this.
   if (device.condition === 'catching-up' && setting.machines.length === 1)
     problems.push(tolerated('is catching up', 'wait before stopping or replacing another disk'));
   if (quarantined > 0)
@@ -157,7 +157,9 @@ function stateProblems(device: RingDeviceStatus, setting: Setting): Finding[] {
   }
 }
 
-/** The sentence that follows the remedies that keep the device's data. It may be empty. */
+/**
+ * The sentence that follows the remedies that keep the device's data. The sentence may be empty.
+ */
 function lastResortOf(device: RingDeviceStatus, setting: Setting): string {
   const { recovery, isRecoveryLossless } = setting;
   // A read-only device still serves its data, so it is never given up as lost.
@@ -196,7 +198,10 @@ function refillProblem(
   return severe(`${what}: ${percent} %`, 'wait, and keep the other devices running');
 }
 
-/** The only replica must be copied before its disk is removed, and so must the last one left. */
+/**
+ * The only replica must be copied before its disk is removed, and so must the last remaining
+ * replica.
+ */
 function replacement({ name }: RingDeviceStatus, { replicas, replace, recovery }: Setting): string {
   if (recovery !== undefined) return 'keep it until the other problems are corrected';
   return replicas > 1 ? replace : advice('drain-disk', { device: name });

@@ -136,7 +136,7 @@ function conditionOf(device: Observation): DeviceCondition {
   return device.catchingUp === true ? 'catching-up' : 'ok';
 }
 
-/** Only its job distinguishes a device that rebuilds its index from a failed one. */
+/** Only its job distinguishes a device that rebuilds its index from a failed device. */
 export function withRebuilds(
   devices: readonly RingDeviceStatus[],
   jobs: readonly NodeJob[],

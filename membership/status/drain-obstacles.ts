@@ -1,4 +1,6 @@
-/** Whether the other devices can take the replicas and fragments of those that leave. Pure. */
+/**
+ * Whether the other devices can take the replicas and fragments of the devices that leave. Pure.
+ */
 
 import { sumOf } from '#common';
 import { renderBytes } from '#common/amounts';

@@ -12,7 +12,7 @@ type Cloud = Pick<CloudStatus, 'devices' | 'capacity' | 'replicas'> & {
 export interface FillOptions {
   readonly nowMs: number;
   readonly reserveBytes: number;
-  /** Of `capacity.usedBytes`. Undefined until the history is long enough. */
+  /** The growth of `capacity.usedBytes`. Undefined until the history is long enough. */
   readonly growthBytesPerSecond: number | undefined;
 }
 
@@ -152,7 +152,7 @@ const titleOf = (cloud: Cloud, disk: FileSystem): string =>
   `The disk of ${disk.devices.map(({ name }) => name).join(', ')}${thereOf(cloud, disk)}`;
 
 function remedyOf(cloud: Cloud, disk: FileSystem): string {
-  // The ring change may be the remedy at work.
+  // The ring change may be the remedy, and already in progress.
   if (cloud.ring.state === 'running')
     return 'Remedy: delete data, or wait for the ring change that is moving data';
   const ownBytes = sumOf(disk.devices.map(({ usedBytes }) => usedBytes));

@@ -39,7 +39,10 @@ export async function forecastLoss(
   return forecastOf(storageConsequences(state, loss));
 }
 
-/** For the best code, if none is given. Without `force`, it must not lower what is survived. */
+/**
+ * Forecasts the best code if no code is given. Without `force`, the code must not lower what is
+ * survived.
+ */
 export async function forecastCode(
   parts: LossParts & { readonly change: Pick<RingChange, 'finalRing'> },
   { code, force }: { readonly code?: Code; readonly force?: boolean },

@@ -22,7 +22,7 @@ export interface Damage {
   readonly away: Devices;
   /** In service, but without a vote until they are refilled. */
   readonly refilling: Devices;
-  /** Those of `refilling` that have an earlier state of their data. */
+  /** The devices of `refilling` that have an earlier state of their data. */
   readonly rolledBack: Devices;
   /** Refilled with their replicas, but not yet with their fragments. */
   readonly rebuilding?: Devices;
@@ -39,7 +39,7 @@ export interface LossVerdict {
   readonly blockedRefills: Devices;
   /** Partitions whose acknowledged writes may all be on damaged devices. */
   readonly atRisk: number;
-  /** Those of `atRisk` that have no replica left, not even an outdated one. */
+  /** The partitions of `atRisk` that have no replica left, not even an outdated replica. */
   readonly withoutReplica: number;
   /** Rolled-back devices that hold the last replica of some partition. */
   readonly lastResorts: Devices;
@@ -128,7 +128,7 @@ export function findRemovalRisk(view: RingView, damage: Damage): string | undefi
     : `objects with the erasure code ${erasureCodes.join(' or ')} may have too few fragments`;
 }
 
-/** One line for each kind of data that may be missing. Empty if nothing can be. */
+/** One line for each kind of data that may be missing. Empty if nothing can be missing. */
 export function describeLoss(verdict: LossVerdict, { comparedUs }: Damage): string[] {
   const { partitions, atRisk, withoutReplica, lastResorts, erasureCodes } = verdict;
   const share = (count: number) =>
@@ -169,7 +169,10 @@ export function namesOfAway(
 export const recoveryRemedy = (missing: readonly string[]): string =>
   `${missing.length === 0 ? '' : `bring back ${missing.join(', ')}. If that is impossible, `}${advice('recover', {})}`;
 
-/** These have all their data, and return by themselves or with `pileus disk start`. */
+/**
+ * Devices in these conditions have all their data, and return by themselves or with `pileus disk
+ * start`.
+ */
 const returning: ReadonlySet<DeviceCondition> = new Set([
   'opening',
   'rebuilding-index',

@@ -98,7 +98,7 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   const exposure = exposureOf(state.view);
   const missing = new Set([...others, id]);
   if (device.refilled !== undefined && device.refilled.rolledBack !== true) {
-    // It may have lost only one file, so it is needed where no other replica is left.
+    // The device may have lost only one file, so it is needed where no other replica is left.
     const rest = new Set([...others].filter((other) => other !== id));
     if (exposure.withAllOn(missing) === exposure.withAllOn(rest)) return;
   }

@@ -1,4 +1,4 @@
-/** The problems that `status` lists about whole machines, and whether one may be stopped. */
+/** The problems that `status` lists about whole machines, and whether a machine may be stopped. */
 
 import { Failure } from '#common';
 import { advice } from '../advice/advice.ts';
@@ -10,7 +10,7 @@ import type { ClusterMachineStatus } from './machine-types.ts';
 
 export interface MachineProblemContext {
   readonly devices: readonly RingDeviceStatus[];
-  /** The remedy while a loss must be accepted or undone, which replaces every other. */
+  /** The remedy while a loss must be accepted or undone, which replaces every other remedy. */
   readonly recovery: string | undefined;
   /** Codes of which objects may have too few fragments in service. */
   readonly erasureCodes: readonly string[];

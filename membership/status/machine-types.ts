@@ -18,7 +18,7 @@ export interface Consequence {
   /** A clause in the conditional: "2 servers would restart on other machines". */
   readonly text: string;
   readonly remedy?: string;
-  /** There are enough failure domains, and a rebalance of the ring would avoid it. */
+  /** There are enough failure domains, and a rebalance of the ring would avoid this consequence. */
   readonly needsRebalance?: true;
 }
 
@@ -31,11 +31,11 @@ export interface LossForecast {
 export interface Resilience {
   /** The largest domain of which any one may fail now, while all data stays available. */
   readonly survives: FailureDomain | null;
-  /** That is a zone or region, and one of them has half of the members or more. */
+  /** The domain is a zone or region, and one such domain has half of the members or more. */
   readonly losesMajority: boolean;
 }
 
-/** The automatic drain of a machine that is down, or was. */
+/** The automatic drain of a machine that is down, or was down. */
 export interface DrainStatus {
   readonly state: 'scheduled' | 'blocked' | 'draining' | 'drained' | 'restoring';
   /** When a scheduled drain begins; ISO 8601. */
@@ -50,12 +50,17 @@ export interface ClusterMachineStatus {
   readonly zone: number | null;
   readonly region: number | null;
   readonly kind: MachineKind;
-  /** `catching-up`: it responds, and repair has not yet confirmed that it has everything. */
+  /**
+   * `catching-up`: the machine responds, and repair has not yet confirmed that it has everything.
+   */
   readonly state: 'up' | 'catching-up' | 'down';
-  /** When it began or ceased to respond, as far as the reporting process has seen; ISO 8601. */
+  /**
+   * When the machine began or ceased to respond, as far as the reporting process has seen; ISO
+   * 8601.
+   */
   readonly since: string | null;
   readonly controller: boolean;
-  /** From the reporting machine; null for that one, and while unknown. */
+  /** Measured from the reporting machine; null for that machine itself, and while unknown. */
   readonly roundTripMs: number | null;
   readonly devices: readonly string[];
   readonly ifLost: LossForecast;
@@ -63,7 +68,9 @@ export interface ClusterMachineStatus {
   readonly drain?: DrainStatus;
   /** The dashboard's URL on this member, while it responds. */
   readonly dashboard?: string;
-  /** The running members with which this one has no direct connection. Absent if there are none. */
+  /**
+   * The running members with which this member has no direct connection. Absent if there are none.
+   */
   readonly brokenLinks?: readonly string[];
 }
 
@@ -84,7 +91,10 @@ export interface MachineReport
   readonly kind?: MachineKind;
   readonly address?: string;
   readonly controller?: boolean;
-  /** Of a member: the verdict of all members. Otherwise used for a machine without devices. */
+  /**
+   * For a member, the verdict of all members. Otherwise the field is used only for a machine
+   * without devices.
+   */
   readonly up?: boolean;
   readonly fileSystems?: FileSystems;
   readonly ifLost?: readonly Consequence[];
@@ -98,9 +108,12 @@ export interface RedundancyStatus {
   readonly partitions: number;
   /** A replica is on a device that is down, being refilled or catching up. */
   readonly degraded: number;
-  /** Those of them that have no quorum. */
+  /** The degraded partitions that have no quorum. */
   readonly unavailable: number;
-  /** The pass that brings returned or replaced devices up to date; null when there are none. */
+  /**
+   * The pass that brings returned or replaced devices up to date; null when there are no such
+   * devices.
+   */
   readonly repair: {
     readonly devices: readonly string[];
     readonly done: number;
@@ -117,24 +130,30 @@ export interface PolicyCapacity {
   readonly limitedBy: readonly string[];
 }
 
-/** A disk is a file system here. Those of failed devices are not counted. */
+/** A disk is a file system here. The file systems of failed devices are not counted. */
 export interface FillStatus {
-  /** Of the fullest disk that takes data: what Pileus uses, out of that and the free space. */
+  /**
+   * For the fullest disk that takes data: the space that Pileus uses, as a share of that space plus
+   * the free space.
+   */
   readonly percent: number;
   /** The devices on that disk, and their machine. */
   readonly devices: readonly string[];
   readonly node: string;
   /** On all disks: what is neither free, nor in a device. */
   readonly otherBytes: number;
-  /** On all disks, over the last week. Null without a day of history. */
+  /** The growth on all disks, over the last week. Null without a day of history. */
   readonly rawGrowthBytesPerDay: number | null;
-  /** Until the first disk is full. Null if the growth is unknown, or would take over five years. */
+  /**
+   * The time until the first disk is full. Null if the growth is unknown, or would take over five
+   * years.
+   */
   readonly fullInSeconds: number | null;
   readonly fullAt: string | null;
   /** When each class that is used will be full, if it keeps its share of the growth. */
   readonly classes?: readonly (Pick<ClassCapacity, 'name'> &
     Pick<FillStatus, 'fullInSeconds' | 'fullAt'>)[];
-  /** With its remedy. It does not affect health. */
+  /** The warning includes its remedy, and does not affect health. */
   readonly warning: string | null;
 }
 
@@ -142,7 +161,7 @@ export interface FillStatus {
 export interface ClassCapacity {
   readonly name: 'ssd' | 'hdd';
   readonly devices: readonly string[];
-  /** Otherwise the data that is meant for it is spread over all disks. */
+  /** If false, the data that is meant for this class is spread over all disks. */
   readonly isUsed: boolean;
   readonly rawUsedBytes: number;
   readonly rawFreeBytes: number;
@@ -156,7 +175,7 @@ export interface CapacityStatus {
   readonly rawFreeBytes: number;
   /** Stored data, counting one replica. */
   readonly usedBytes: number;
-  /** The least of `policies`: what fits however it is stored. */
+  /** The least of `policies`: what fits whichever policy stores the data. */
   readonly freeBytes: number;
   /** For replicas, then for each erasure code in use. */
   readonly policies: readonly PolicyCapacity[];
@@ -164,9 +183,12 @@ export interface CapacityStatus {
   readonly sharedDrives: readonly (readonly string[])[];
   /** The names of the devices on each file system that has several. */
   readonly sharedFileSystems: readonly (readonly string[])[];
-  /** Absent while no device responds. Release 0.6 omits it, and `largestBuckets`. */
+  /** Absent while no device responds. Release 0.6 omits this field and `largestBuckets`. */
   readonly fill?: FillStatus | undefined;
-  /** Of all projects, with versions and unfinished uploads, counting one replica. */
+  /**
+   * The largest buckets of all projects. Sizes include versions and unfinished uploads, and count
+   * one replica.
+   */
   readonly largestBuckets?: readonly {
     readonly name: string;
     readonly projectId: string;
@@ -183,7 +205,7 @@ export interface SpaceStatus {
   readonly uploadBytes: number;
   /** One copy of volumes, images and metadata, and of the objects in the deletion queue. */
   readonly otherBytes: number;
-  /** The further replicas of all these, and parity. */
+  /** The further replicas of all this data, and parity. */
   readonly redundancyBytes: number;
   /** Deleted data in the devices' files. */
   readonly freeingBytes: number;

@@ -1,6 +1,6 @@
 /**
  * The background jobs and failing work of the processes that are linked to the controller. They are
- * polled, so a frozen one does not delay `status`.
+ * polled, so a frozen process does not delay `status`.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';

@@ -27,7 +27,7 @@ export type ProblemKind =
 export interface Problem {
   readonly text: string;
   readonly kind: ProblemKind;
-  /** The name of the machine, device, service, job or volume, if it concerns only one. */
+  /** The name of the machine, device, service, job or volume, if the problem concerns only one. */
   readonly subject?: string | undefined;
 }
 
@@ -39,7 +39,10 @@ export function listProblems(all: readonly Problem[]) {
   return { problems: all.map(({ text }) => text), problemDetails: all };
 }
 
-/** The first of `known` with its text describes a line. A member of release 0.6 describes none. */
+/**
+ * Each line is described by the first entry of `known` with the same text. A member of release 0.6
+ * sends no descriptions.
+ */
 export function describeProblems(
   texts: readonly string[],
   known: readonly Problem[] = [],

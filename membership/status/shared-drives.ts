@@ -32,7 +32,10 @@ export function driveGroupsOf(lines: Lines): number[][] {
 export const sharedDrivesOf = (lines: Lines): string[][] =>
   driveGroupsOf(lines).flatMap((ids) => (ids.length > 1 ? [ids.map(deviceName)] : []));
 
-/** Folders whose drives are unknown may all be on one, as the shares of a server or a laptop. */
+/**
+ * Folders whose drives are unknown may all be on one drive, like the shares of a server or a
+ * laptop.
+ */
 export const hasUnknownDrives = (lines: Lines): boolean =>
   [...disksIn(lines).values()].some(({ disk }) => !disk?.drives.length);
 

@@ -24,7 +24,8 @@ export function watchFileSystems(
   const identify = ([id, device]: readonly [number, DeviceService]) => {
     const fileSystem = known.getOrInsertComputed(device, () =>
       findMountOf(folder.files, folder.path('devices', deviceName(id))).then((mount) => {
-        // `status` reports the device as failed. It is examined again after its replacement.
+        // `status` reports the device as failed. The device is examined again after its
+        // replacement.
         if (mount === undefined) known.delete(device);
         return mount && fileSystemOf(mount);
       }),

@@ -22,7 +22,7 @@ export function spaceOf(
   const bucketBytes = objectBytes + versionBytes + uploadBytes;
   const copiesBytes = Math.round((bucketBytes - codedBytes) * (replicas - 1)) + parityBytes;
   const restBytes = sum('usedBytes') - freeingBytes - bucketBytes - copiesBytes;
-  // Some suspects of the last pass may have been deleted since.
+  // Some blobs that the last pass suspected may have been deleted since.
   const unreferencedBytes = Math.min(suspectBytes, Math.max(0, restBytes));
   const otherRawBytes = Math.max(0, restBytes) - unreferencedBytes;
   const otherBytes = Math.round(otherRawBytes / replicas);

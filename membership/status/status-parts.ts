@@ -11,13 +11,13 @@ import type { NodeJob } from './peer-work.ts';
 import { ofKind, type Problem, type ProblemKind } from './problem-kinds.ts';
 
 export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {
-  /** These make the cloud unhealthy. */
+  /** These lines make the cloud unhealthy. */
   readonly faults: readonly string[];
-  /** These make it degraded. */
+  /** These lines make the cloud degraded. */
   readonly outages: readonly string[];
-  /** These are listed as problems, and do not affect health. */
+  /** These lines are listed as problems, and do not affect health. */
   readonly problems: readonly string[];
-  /** What the lines of these three lists are about. Release 0.6 omits it. */
+  /** What the lines of these three lists are about. Release 0.6 omits this field. */
   readonly problemDetails?: readonly Problem[];
   readonly repaired: readonly string[];
   readonly notes: readonly string[];
@@ -26,13 +26,13 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly processes: readonly ProcessStatus[];
   /** Facts about machines, and what losing each would cause. */
   readonly machines: readonly MachineReport[];
-  /** Of the other members, and of a separate control plane, whose `node` is empty. */
+  /** The jobs of the other members, and of a separate control plane, whose `node` is empty. */
   readonly jobs: readonly NodeJob[];
-  /** Of a single machine: the database would outlast the data folder. */
+  /** Only on a single machine: the database would outlast the data folder. */
   readonly isDatabaseCopied?: boolean;
 }
 
-/** Describes those problems of `part` that it does not describe itself. */
+/** Describes those problems of `part` that the part does not describe itself. */
 export function about(
   kind: ProblemKind,
   part: Partial<ControlStatus>,

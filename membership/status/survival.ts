@@ -1,5 +1,5 @@
 /**
- * The largest failure domain whose loss the data survives, and whether a change lowers it.
+ * The largest failure domain whose loss the data survives, and whether a change lowers that domain.
  * `status`, the choice of a code, drains, joins, removals and `ring apply` all ask here. Pure.
  */
 import { Failure } from '#common';
@@ -30,12 +30,15 @@ export interface ChangeVerdict {
   approve(isAccepted: boolean | undefined): ApprovedRing;
 }
 
-/** Any one such domain, or a smaller one, may fail while all data is read and written. */
+/**
+ * The largest domain that is survived: any one such domain, or a smaller one, may fail while all
+ * data is read and written.
+ */
 export function survivedDomain(storage: StorageState, domains: Domains): FailureDomain | null {
   return largestDomain(domains, (loss) => isSurvived(storage, loss));
 }
 
-/** Zones of one machine each are only machines, and are called that. */
+/** Zones of one machine each are only machines, and are called machines. */
 export function largestDomain(
   domains: Domains,
   isSurvived: (loss: Loss) => boolean,

@@ -6,7 +6,7 @@ import { weightedDevices, widthOf } from '../ring/code-width.ts';
 import { exposureOf } from '../ring/ring-exposure.ts';
 import { targetOf } from '../ring/ring-plan.ts';
 
-/** Less is not worth moving data for. */
+/** A smaller gain is not worth moving data for. */
 export const gainMin = 1.1;
 
 /** By width. Planning a ring is too slow for every `status`. */

@@ -71,19 +71,19 @@ export interface StatusParts {
   readonly links: { problems(): readonly string[] };
   readonly policies: readonly CodingPolicy[];
   failingWork(): Promise<readonly NodeWork[]>;
-  /** Without those of other members, which report theirs through `control`. */
+  /** Omits the jobs of other members, which report theirs through `control`. */
   jobs(): Promise<readonly NodeJob[]>;
   readonly supervisor:
     | { readonly pid: number; readonly restarts: number; readonly lastEnd?: string | undefined }
     | undefined;
-  /** Only of a single machine under `pileus up`. */
+  /** Present only on a single machine under `pileus up`. */
   readonly machineRecord?:
     | { report(): { readonly isKeyExported: boolean } | undefined }
     | undefined;
   /** Files of the data folder that were corrupt and have been restored. */
   restored(): readonly string[];
   notes(): readonly string[];
-  /** Of this machine. Members report theirs through `control`. */
+  /** The file systems of this machine. Members report theirs through `control`. */
   fileSystems(): Promise<FileSystemReport>;
   control(): Promise<ControlStatus>;
 }

@@ -80,14 +80,14 @@ export function acmeNamesOf(settings: ApiSettings, host: string): readonly strin
 }
 
 export class AcmeCertificate {
-  /** Why the last order failed, and when the next is due. */
+  /** Why the last order failed, and when the next order is due. */
   problem: string | undefined;
   private readonly parts: AcmeCertificateParts;
   private readonly names: readonly string[];
   private readonly attemptPath: string;
   private readonly closing = new AbortController();
   private finding: Promise<CertificateAndKey> | undefined;
-  /** From the CA's renewal information. */
+  /** The time of renewal, from the CA's renewal information. */
   private renewAtMs: number | undefined;
   private windowCheckAtMs = 0;
   /** A wrong clock, here or at the CA, must not cause an order every minute. */
@@ -100,7 +100,10 @@ export class AcmeCertificate {
     this.attemptPath = folder.path('secrets', 'acme-attempt.json');
   }
 
-  /** The stored certificate, even if it has expired; not one whose key a crash has replaced. */
+  /**
+   * The stored certificate, even if it has expired; but not a certificate whose key a crash has
+   * replaced.
+   */
   stored(): CertificateAndKey | undefined {
     const pair = this.read();
     const fits =
@@ -108,7 +111,10 @@ export class AcmeCertificate {
     return fits ? pair : undefined;
   }
 
-  /** Orders a certificate if one is due. Fails, and sets `problem`, if no valid one exists. */
+  /**
+   * Orders a certificate if an order is due. Fails, and sets `problem`, if no valid certificate
+   * exists.
+   */
   find(): Promise<CertificateAndKey> {
     this.finding ??= this.ensure().finally(() => {
       this.finding = undefined;
@@ -219,8 +225,8 @@ export class AcmeCertificate {
   }
 
   /**
-   * Within the CA's suggested window, which moves into the past on revocation; without one, when a
-   * third of the lifetime is left.
+   * A renewal is due within the CA's suggested window, which moves into the past on revocation;
+   * without a window, when a third of the lifetime is left.
    */
   private async isDue({ certificate }: CertificateAndKey): Promise<boolean> {
     const { validFromDate, validToDate, raw } = new X509Certificate(certificate);

@@ -1,8 +1,8 @@
 /**
  * Replaces the cluster CA while the cluster serves (DESIGN.md). The controller starts a phase only
- * when every machine has loaded the one before:
+ * when every machine has loaded the previous phase:
  *
- *  1. `trust`: both CAs are trusted, and the old one signs.
+ *  1. `trust`: both CAs are trusted, and the old CA signs.
  *  2. `issue`: every machine gets a new key and a certificate of the new CA.
  *  3. `drop`: only the new CA is trusted, and the connections from before are closed.
  *
@@ -29,7 +29,7 @@ import { findRotation, type Rotation, saveRotation, stepOf } from './rotation-fi
 
 export interface RotatedMachine {
   readonly name: string;
-  /** Resolves when all its threads have loaded that step. */
+  /** Resolves when all of the machine's threads have loaded that step. */
   follow(step: number, trust: ClusterTrust): Promise<void>;
 }
 
@@ -37,13 +37,13 @@ export interface RotationParts {
   readonly folder: DataFolder;
   readonly context: SigningContext;
   isController(): boolean;
-  /** Including this one. */
+  /** Includes this machine. */
   machines(): Promise<readonly RotatedMachine[]>;
   /** Stores the changed files on a majority of the members. */
   shareFiles(): Promise<void>;
   /** Replaces the managed database's CA. False while that is in progress. */
   replaceRoleCas(rotation: number): Promise<boolean>;
-  /** Also the region's link key. It may be called again for the same rotation. */
+  /** Also replaces the region's link key. May be called again for the same rotation. */
   replaceTokenKeys(generation: number): Promise<void>;
 }
 
@@ -88,7 +88,7 @@ export class CaRotation {
     return (findRotation(this.parts.folder)?.phase ?? 'done') !== 'done';
   }
 
-  /** Starts a rotation, or gives the running one new options. */
+  /** Starts a rotation, or gives the running rotation new options. */
   async start({ holdBefore, without = [] }: RotationRequest): Promise<void> {
     const { folder, context } = this.parts;
     const machines = await this.parts.machines();
@@ -162,7 +162,10 @@ export class CaRotation {
     };
   }
 
-  /** False if it must be tried again. A retry of a later step ends no session a second time. */
+  /**
+   * False if the replacement must be tried again. A retry of a later step ends no session a second
+   * time.
+   */
   private async replaceSessionKeys(generation: number): Promise<boolean> {
     const { folder, context } = this.parts;
     if (this.rekeyedAt !== generation) {

@@ -27,7 +27,7 @@ type NodeState = Static<typeof NodeState>;
 
 const Update = Type.Object({
   ...NodeState.properties,
-  /** The digest of the state that it replaces, so that it cannot be replayed. */
+  /** The digest of the state that the update replaces, so that the update cannot be replayed. */
   base: Type.String(),
   key: Type.Optional(Type.String()),
 });
@@ -39,7 +39,7 @@ export type NodeCall = (
 ) => Promise<unknown>;
 
 export interface ClusterTrust {
-  /** The first one signs. */
+  /** The first CA signs. */
   readonly authorities: readonly [CertificateAndKey, ...CertificateAndKey[]];
   readonly authority: string;
   readonly revoked: readonly string[];
@@ -50,7 +50,7 @@ const digestOf = ({ authority, certificate, revoked = [] }: Omit<TlsIdentity, 'k
     .update(JSON.stringify([authority, certificate, revoked]))
     .digest('hex');
 
-/** On the controller. Resolves when all threads of the machine use `trust`. */
+/** Runs on the controller. Resolves when all threads of the machine use `trust`. */
 export async function updateNode(
   call: NodeCall,
   { authorities, authority, revoked }: ClusterTrust,

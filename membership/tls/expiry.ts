@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Clock } from '#common';
 import { certificatesIn, type TlsIdentity } from '#wire';
 
-/** Renewal begins a year ahead, so a certificate this close to its end has missed many. */
+/** Renewal begins a year ahead, so a certificate this close to its end has missed many renewals. */
 const warnMs = 90 * 86_400_000;
 
 /** The earliest end in milliseconds, by kind: `ca`, `cluster` and `public`. */

@@ -1,6 +1,6 @@
 /**
- * The certificate of a process of `pileus run`. A machine without the CA's key has it renewed at
- * the cluster port, where the old one is its proof.
+ * The certificate of a process of `pileus run`. A machine without the CA's key has its certificate
+ * renewed at the cluster port, where the old certificate is its proof.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -128,7 +128,7 @@ async function requestRenewal(
   socket.setTimeout(answerMsMax, () => socket.destroy(new Error('the controller did not answer')));
   const answer = await text(socket);
   if (answer === '') throw new Error('the controller does not know this certificate');
-  // Any node could pose as the controller, but only the CA's key signs these two.
+  // Any node could pose as the controller, but only the CA's key signs these two certificates.
   const { publicKey } = new X509Certificate(tls.authority);
   const { certificate, authority } = JSON.parse(answer);
   const [own, ca] = [new X509Certificate(certificate), new X509Certificate(authority)];

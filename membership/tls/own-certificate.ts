@@ -1,6 +1,7 @@
 /**
- * A certificate that the operator provides and renews. In a cluster one member needs its files:
- * `pileus tls on` makes a copy that the members share, and those without the files use that.
+ * A certificate that the operator provides and renews. In a cluster only one member needs the
+ * certificate's files: `pileus tls on` makes a copy that the members share, and the members without
+ * the files use that copy.
  */
 import { hash, X509Certificate } from 'node:crypto';
 import { Failure, isFailure } from '#common';
@@ -11,7 +12,7 @@ import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
 type Files = Pick<ApiSettings, 'certificateFile' | 'keyFile'>;
 
-/** Named after its source, so that settings that are put back find their own copy. */
+/** The copy is named after its source, so that settings that are put back find their own copy. */
 export const sharedCopyPath = (folder: DataFolder, { certificateFile }: Files): string =>
   folder.path('secrets', `certificate-${hash('sha256', certificateFile).slice(0, 16)}.pem`);
 
@@ -22,7 +23,10 @@ export function loadOwnCertificate(folder: DataFolder, files: Files): Certificat
     : ownCertificate(files.certificateFile, files.keyFile);
 }
 
-/** Only a later expiry replaces the copy, or members with different files would take turns. */
+/**
+ * Only a later expiry replaces the copy, or members with different files would keep replacing each
+ * other's copy.
+ */
 export function shareRenewal(
   folder: DataFolder,
   files: Files,

@@ -1,6 +1,6 @@
 /**
  * The certificates that a process signs for itself. S3 needs none, and creating them takes a tenth
- * of a first start, so a new folder gets them afterwards.
+ * of a first start, so a new folder gets the certificates afterwards.
  */
 import { type TlsIdentity, updateIdentity } from '#wire';
 import type { MembershipContext } from '../context.ts';
@@ -17,7 +17,7 @@ export const nbdCertificate: OwnCertificate = {
 };
 
 export interface OwnCertificates {
-  /** If so, every identity is blank until `issue` has run, and nothing may listen with it. */
+  /** If true, every identity is blank until `issue` has run, and nothing may listen with it. */
   readonly isDeferred: boolean;
   /** The identity is renewed in place. */
   open(certificate: OwnCertificate): Promise<TlsIdentity>;
@@ -31,7 +31,7 @@ export function ownCertificates(
 ): OwnCertificates {
   const waiting: (() => Promise<void>)[] = [];
   const issue = async () => {
-    // One at a time, since the first creates the CA.
+    // The certificates are issued one at a time, since the first creates the CA.
     for (const fill of waiting.splice(0)) await fill();
   };
   const open = async (certificate: OwnCertificate) => {

@@ -35,7 +35,7 @@ const renewDays = 60;
 const reloadMs = 60_000;
 const firstOrderMsMax = 30_000;
 const dayMs = 86_400_000;
-/** Tools such as certbot renew earlier than this. */
+/** Tools such as certbot renew more than this many days before the expiry. */
 const warnDays = 14;
 
 export interface PublicTlsParts {
@@ -86,7 +86,7 @@ export async function openPublicTls(
 
 /**
  * The start does not depend on the CA: the listeners use the stored certificate, or one of the
- * cluster's CA, until there is a better one.
+ * cluster's CA, until there is a better certificate.
  */
 async function openAcme(
   parts: PublicTlsParts,
@@ -102,7 +102,7 @@ async function openAcme(
     settings: context.settings.api,
   });
   opened.defer(() => acme.close());
-  // It logs and reports its own failures.
+  // The renewal logs and reports its own failures.
   const renew = (): Promise<unknown> => Promise.allSettled([acme.find()]);
   if (acme.stored() === undefined) await unlessLate(context.clock, firstOrderMsMax, renew());
   const first: PublicTls = acme.stored() ?? (await publicTls(parts, context));
@@ -134,7 +134,9 @@ export interface CertificateWatch {
   readonly log: Logger;
 }
 
-/** Switches to each new certificate. An invalid one leaves the last one in use. */
+/**
+ * Switches to each new certificate. An invalid certificate leaves the previous certificate in use.
+ */
 export function followCertificate(
   { tls, load, clock, log }: CertificateWatch,
   opened: AsyncDisposableStack,

@@ -1,10 +1,11 @@
 /**
  * Replaces the secrets that a removed member has kept (DESIGN.md).
  *
- *  1. The commit that removes the member, or starts its drain, marks it in the cluster record.
- *  2. Once it has left, the mark gets the number of the next rotation of the CA. The member may
- *     know the new key of one that is running.
- *  3. After that rotation, when the member cannot fetch them any more, the administrator's
+ *  1. The commit that removes the member, or starts its drain, marks the member in the cluster
+ *     record.
+ *  2. Once the member has left, the mark gets the number of the next rotation of the CA. The member
+ *     may know the new key of a rotation that is running.
+ *  3. After that rotation, when the member cannot fetch new secrets any more, the administrator's
  *     credentials and the metrics token are replaced, and the mark is deleted.
  *
  * Each step follows from the record and the rotation's file, so any controller can continue.
@@ -32,7 +33,7 @@ export interface RemovalRotationParts {
   replaceCredentials(): Promise<void>;
 }
 
-/** On the controller. It does nothing without marks. */
+/** Runs on the controller, and does nothing without marks. */
 export async function advanceRemovals(parts: RemovalRotationParts): Promise<void> {
   const { folder, marks } = parts;
   const started = findRotation(folder)?.generation ?? 0;

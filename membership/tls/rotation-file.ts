@@ -6,7 +6,7 @@ import type { CertificateAndKey } from '#wire';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
 export const rotationFile = 'ca-rotation.json';
-/** Copied by hand to a member that missed a rotation. It is not shared. */
+/** This file is copied by hand to a member that missed a rotation. It is not shared. */
 export const catchUpFile = 'ca-catch-up.json';
 
 const phases = ['trust', 'issue', 'drop', 'done'] as const;
@@ -16,7 +16,7 @@ const RotationFile = Type.Object({
   version: Type.Literal(1),
   generation: Type.Integer({ minimum: 1 }),
   phase: Type.Enum(phases),
-  /** The first one signs. Empty when done: `authority.pem` and `authority.key` apply again. */
+  /** The first CA signs. Empty when done: `authority.pem` and `authority.key` apply again. */
   authorities: Type.Array(Pair),
   holdBefore: Type.Optional(Type.Enum(['issue', 'drop'])),
   /** Machines that no phase waits for. */

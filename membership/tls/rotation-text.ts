@@ -34,7 +34,7 @@ interface Exposure {
   readonly remedy: string;
 }
 
-/** `node remove` replaces these, and a rotation of the CA alone does not. */
+/** `node remove` replaces these secrets, and a rotation of the CA alone does not. */
 export const clientSecrets: readonly Exposure[] = [
   {
     secret: "the administrator's password and S3 key",

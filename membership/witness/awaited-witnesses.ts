@@ -3,17 +3,17 @@
 export interface WitnessFacts {
   readonly all: readonly string[];
   readonly heard: ReadonlySet<string>;
-  /** Those that were in contact at the machine's last stored position. */
+  /** The witnesses that were in contact at the machine's last stored position. */
   readonly company: readonly string[];
-  /** One that has answered knew that position, from another witness. */
+  /** A witness that has answered knew that position, from another witness. */
   readonly hasCurrentWitness: boolean;
   readonly isCopy: boolean;
 }
 
 /**
  * A witness that was in contact at the last stored position would have seen the machine go on from
- * there. One that was away has seen nothing either way. Files that were copied back may be of any
- * age, so then every witness counts.
+ * there. A witness that was away has seen nothing either way. Files that were copied back may be of
+ * any age, so then every witness counts.
  */
 export function awaitedWitnesses(facts: WitnessFacts): readonly string[] {
   const { all, heard } = facts;

@@ -1,4 +1,4 @@
-/** Metrics of a machine that waits for witnesses, or went back. */
+/** Metrics of a machine that waits for witnesses, or was rolled back. */
 import { Gauge, type Metrics } from '#common';
 import type { RollbackGuard } from './rollback-guard.ts';
 

@@ -1,4 +1,4 @@
-/** The lines of `status` about a machine that waits for witnesses, or went back. */
+/** The lines of `status` about a machine that waits for witnesses, or was rolled back. */
 import { advice } from '../advice/advice.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { Rollback } from './guard-store.ts';

@@ -7,24 +7,24 @@ import type { LedgerEntries } from './position-ledger.ts';
 
 export interface Rollback {
   readonly atUs: number;
-  /** Undefined if the data folder noticed it. */
+  /** Undefined if the data folder noticed the rollback. */
   readonly witness?: string;
   /** The names of devices, and `folder`. */
   readonly subjects: readonly string[];
-  /** They had served from their old state before it was noticed. */
+  /** The subjects had served from their old state before the rollback was noticed. */
   readonly isLate: boolean;
   /** The devices that stayed in service, because too few replicas could refill them. */
   readonly kept: readonly string[];
 }
 
 export interface GuardState {
-  /** The data folder's own. */
+  /** The data folder's own lineage. */
   readonly lineage: Lineage;
   /** The witnesses that were in contact at that position. */
   readonly company: readonly string[];
   /** The folder was restored file by file, and was not vouched for since. */
   readonly isCopy: boolean;
-  /** The folder went back, and the member has not yet learned what it may have promised. */
+  /** The folder was rolled back, and the member has not yet learned what it may have promised. */
   readonly hasLostVotes: boolean;
   /** Rises with each rollback of the folder. */
   readonly rollbacks: number;

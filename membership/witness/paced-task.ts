@@ -1,4 +1,7 @@
-/** Work that runs when asked, one run at a time with a pause after each. Idle, it has no timer. */
+/**
+ * Work that runs when asked, one run at a time with a pause after each. While idle, the task has no
+ * timer.
+ */
 import type { Clock, Timer } from '#common';
 
 export class PacedTask {

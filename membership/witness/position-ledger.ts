@@ -1,4 +1,7 @@
-/** What a witness remembers of other machines, and how it compares their statements with that. */
+/**
+ * What a witness remembers of other machines, and how it compares their statements with that
+ * memory.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import {
   headOf,
@@ -21,7 +24,7 @@ export interface Statement {
   readonly lineages: Lineages;
   /** Until then the witness only compares, since the machine may be a clone or an old copy. */
   readonly isVouched: boolean;
-  /** What it remembers of machines that the witness may not reach. */
+  /** What the machine remembers of machines that the witness may not reach. */
   readonly hearsay?: LedgerEntries;
 }
 
@@ -30,7 +33,7 @@ export interface Testimony {
   readonly lost: Positions;
   /** The witness already knew the last position of the data folder. */
   readonly isCurrent?: boolean;
-  /** The machine went unheard, because another one answers under its ID. */
+  /** The statement was ignored, because another machine answers under its ID. */
   readonly isClone?: boolean;
 }
 
@@ -44,7 +47,9 @@ export class PositionLedger {
       this.machines.set(machine, { positions, version: this.version });
   }
 
-  /** Invariant: a position is replaced only by the head of a lineage that includes it. */
+  /**
+   * Invariant: a position is replaced only by the head of a lineage that includes that position.
+   */
   examine(machine: string, { lineages, isVouched }: Statement): Testimony {
     const known = this.machines.get(machine)?.positions ?? {};
     const lost: Record<string, Position[]> = {};
@@ -74,7 +79,9 @@ export class PositionLedger {
     }
   }
 
-  /** Adds a position that no lineage has, so these subjects will be found to have gone back. */
+  /**
+   * Adds a position that no lineage has, so these subjects will be found to have been rolled back.
+   */
   distrust(machine: string, isMeant: (subject: string) => boolean): void {
     for (const [subject, [last]] of Object.entries(this.machines.get(machine)?.positions ?? {}))
       if (last !== undefined && isMeant(subject))

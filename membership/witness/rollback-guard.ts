@@ -4,12 +4,12 @@
  *
  *  1. The data folder and each device store a position, which advances after writes.
  *  2. The machine states its lineages to each witness that it reaches, and again after each change.
- *  3. The witness remembers them, and answers with any position that they have lost.
+ *  3. The witness remembers the lineages, and answers with any position that they have lost.
  *  4. A subject opens when enough witnesses have answered (`awaited-witnesses.ts`).
  *  5. A subject that has lost a position closes, is marked for a refill, and resumes its lineage.
  *
- * The data folder is a witness of the machine's own devices, so one disk cannot go back unnoticed
- * on a single machine either.
+ * The data folder is a witness of the machine's own devices, so one disk cannot be rolled back
+ * unnoticed on a single machine either.
  *
  * A rollback goes unnoticed if the machine stopped within a second of its snapshot, or within a
  * minute for a device in the data folder of a single machine. The first of two members waits only
@@ -62,28 +62,31 @@ export interface Witnesses {
 }
 
 export interface AttachedDevice extends TrackedDevice {
-  /** It is on the data folder's file system, so a snapshot takes both back together. */
+  /** The device is on the data folder's file system, so a snapshot rolls both back together. */
   readonly isBesideFolder?: boolean;
 }
 
 interface Contact {
   readonly statements: PacedTask;
-  /** The ledger's version that it has received. */
+  /** The ledger's version that the witness has received. */
   toldVersion: number;
   failures: number;
-  /** Its first call has not ended. */
+  /** The first call to the witness has not ended. */
   isPending: boolean;
 }
 
 const advanceEveryMs = 1_000;
-/** Without a witness, and on the data folder's file system, only a copy of files can go back. */
+/**
+ * Without a witness, and on the data folder's file system, only a copy of files can cause a
+ * rollback.
+ */
 const loneAdvanceMs = 60_000;
 /** Bounds what a snapshot of an idle cluster hides from a witness that goes away after it. */
 const idleAdvanceMs = 60_000;
 const ledgerEveryMs = 500;
 /** A hung disk must not hold up the positions of the others. */
 const writeMsMax = 500;
-/** A write that ended after the device was opened again could undo a newer one. */
+/** A write that ended after the device was opened again could undo a newer write. */
 const detachMsMax = 10_000;
 /** Machines that fail or are shut down together do not stop at the same instant. */
 const companyMs = { crash: 10_000, shutdown: 300_000 };
@@ -94,7 +97,7 @@ const ledgerWork = { name: "storing of other machines' positions" };
 const ownMachine = '';
 
 export class RollbackGuard {
-  /** The witness that knows another running machine under this one's ID. */
+  /** The witness that knows another running machine under this machine's ID. */
   cloneWitness: string | undefined;
   private readonly parts: GuardParts;
   private readonly ledger: PositionLedger;
@@ -191,7 +194,7 @@ export class RollbackGuard {
     };
   }
 
-  /** Call it again when the witnesses or the patience have changed. */
+  /** Must be called again when the witnesses or the patience have changed. */
   follow(witnesses: Witnesses): void {
     if (this.witnesses === undefined) this.followedMs = this.parts.clock.monotonicMs();
     this.witnesses = witnesses;
@@ -389,7 +392,7 @@ export class RollbackGuard {
     if (subject.isOpen && (subject.heard.size > 0 || patienceMs !== undefined)) return true;
     if (subject.heard.size === 0)
       return patienceMs !== undefined && this.hasPassed('patience', this.followedMs + patienceMs);
-    // The answer that is on its way may be the one that objects.
+    // A pending answer may still report a lost position.
     if (this.contacts.values().some(({ isPending }) => isPending)) return false;
     if (this.folder.hasOpened || this.folder.fate !== undefined) return true;
     return (
@@ -433,7 +436,10 @@ export class RollbackGuard {
     return advanceEveryMs;
   }
 
-  /** A machine that is alone acknowledges nothing, so its last company stands. */
+  /**
+   * A machine that is alone acknowledges nothing, so its last list of witnesses in contact stays
+   * valid.
+   */
   private company(withinMs: number): Partial<GuardState> {
     const sinceMs = this.parts.clock.monotonicMs() - withinMs;
     const recent = [...this.leftMs].flatMap(([name, atMs]) => (atMs > sinceMs ? name : []));

@@ -12,7 +12,7 @@ import type { TrackedDevice } from '#storage-node';
 
 export interface SubjectParts {
   readonly name: string;
-  /** It is held when the subject is created. */
+  /** The device is held when the subject is created. */
   readonly state: TrackedDevice;
   readonly random: Random;
   readonly log: Logger;
@@ -23,14 +23,14 @@ export class Subject {
   readonly name: string;
   /** The witnesses that have answered since the gate closed. */
   readonly heard = new Set<string>();
-  /** Invariant: it changes only after the new lineage is durable. */
+  /** Invariant: `lineage` changes only after the new lineage is durable. */
   lineage: Lineage;
   isOpen = false;
   hasOpened = false;
   isDirty = true;
-  /** A position that it has lost. It stays closed until that is dealt with. */
+  /** A position that the subject has lost. The subject stays closed until that is dealt with. */
   lost: Position | undefined;
-  /** Set by its first rollback in this process. `kept`: it stayed in service. */
+  /** Set by the subject's first rollback in this process. `kept`: the subject stayed in service. */
   fate: 'refilled' | 'kept' | undefined;
   /** Settles when the gate is as `isOpen` says. */
   gate: Promise<void> = Promise.resolve();
@@ -46,7 +46,7 @@ export class Subject {
     this.lineage = parts.state.lineage;
   }
 
-  /** A process whose memory went back must not continue the run that its witnesses know. */
+  /** A process whose memory was rolled back must not continue the run that its witnesses know. */
   endRun(): void {
     this.run = undefined;
     this.isDirty = true;
@@ -63,12 +63,12 @@ export class Subject {
       .catch((err: unknown) => log.error({ err, subject: this.name }, 'cannot hold a device'));
   }
 
-  /** The highest of these positions that it has lost. */
+  /** The highest of these positions that the subject has lost. */
   findLost(positions: readonly Position[] = []): Position | undefined {
     return positions.find((position) => !includes(this.lineage, position));
   }
 
-  /** Without `lost`, everything after its last position counts as lost. */
+  /** Without `lost`, everything after the subject's last position counts as lost. */
   wentBack(fate: 'refilled' | 'kept', lost?: Position): void {
     this.lost = lost ?? { run: '', count: headOf(this.lineage)?.count ?? 0 };
     this.fate = fate;

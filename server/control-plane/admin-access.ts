@@ -33,7 +33,7 @@ export class AdminAccess {
   private readonly parts: AdminAccessParts;
   /** Changed in place, because commands find the admin project by its S3 key. */
   private readonly admin: AdminCredentials;
-  /** Writes are serialized, so that the latest one wins. */
+  /** Writes are serialized, so that the latest write wins. */
   private writing: Promise<void> = Promise.resolve();
   private following: Promise<void> | undefined;
   private isProjectMissing = false;
@@ -110,7 +110,8 @@ export class AdminAccess {
   async rotate(password: string, areExposed = false): Promise<void> {
     const { identity } = this.parts;
     if (areExposed) {
-      // The environment's may have been replaced already, and would return at the next start.
+      // The environment's credentials may have been replaced already, and would return at the next
+      // start.
       const { exposed = [], applied = [], password: former, secretKey } = this.admin;
       await this.store({
         exposed: [...new Set([...exposed, ...applied, digestOf(former), digestOf(secretKey)])],
@@ -125,7 +126,7 @@ export class AdminAccess {
     await this.store(await identity.replaceS3Key(project, username, accessKey));
   }
 
-  /** Also for credentials that this start does not apply, since a later one may. */
+  /** Also for credentials that this start does not apply, since a later start may apply them. */
   async remember(chosen: Partial<AdminCredentials>): Promise<void> {
     const { applied = [] } = this.admin;
     const digests = [chosen.password, chosen.secretKey].flatMap((one) =>

@@ -116,7 +116,7 @@ export async function openIdentity(
   );
   const { identity, state, admin } = core;
   const revocations = revocationLogOf(identity, data.tables);
-  // Before S3 and Swift listen.
+  // This must happen before S3 and Swift listen.
   if (folder.files.existsSync(restoreMarkerPath(folder)))
     await unlessStorageFails(revocations.replay(), log);
   if (first !== undefined)
@@ -171,7 +171,7 @@ export async function openServices(
   const isRestored = parts.folder.files.existsSync(restoreMarkerPath(parts.folder));
   const regionCalls = await openRegionCalls({ identity, data, isRestored, mirrors }, opened);
   await services.open();
-  // Before `up` returns, since the next command that users type reads these files.
+  // Written before `up` returns, since the next command that users type reads these files.
   await access.write();
   if (parts.preparesMachine) opened.defer(access.follow());
   const documentScans = {

@@ -26,7 +26,7 @@ export interface DashboardOptions {
   readonly only: ServiceSet;
   readonly s3Endpoint: string;
   readonly sftpEndpoint: string | undefined;
-  /** The same on all API nodes, so that each can decrypt the others' cookies. */
+  /** The keys are the same on all API nodes, so that each can decrypt the others' cookies. */
   readonly masterKeys: MasterSecret;
   readonly signOnsPath: string;
   readonly api: ApiServer;

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
 import { type Disk, replaceWhole } from '#common';
 
-/** `npm run template` writes it. */
+/** `npm run template` writes the template. */
 export const templatePath = join(import.meta.dirname, 'database-template.sqlite.zst');
 
 export async function copyTemplateIfNew(disk: Disk, path: string): Promise<void> {

@@ -51,7 +51,7 @@ function keyOf(accessKey: string | undefined, secretKey: string | undefined) {
 }
 
 export function checkAccessKey(variable: string, accessKey: string): void {
-  // These four separate the fields of an Authorization header.
+  // These four characters separate the fields of an Authorization header.
   if (/^[!-~]{3,128}$/.test(accessKey) && !/[/,:=]/.test(accessKey)) return;
   throw refusal(
     `${variable} must have 3 to 128 ASCII characters, without spaces and without / , : =`,

@@ -20,7 +20,7 @@ export function objectUrlReader(endpoints: Endpoints): (text: string) => UrlObje
       return undefined;
     const path = pathOf(text);
     if (url.protocol === 'swift:' || url.protocol === 's3:') return byScheme(text);
-    // Behind a proxy, all three may share the API's address.
+    // Behind a proxy, all three services may share the API's address.
     if (!sameServer(url, api)) {
       if (sameServer(url, swift)) return swiftPath(path);
       return sameServer(url, s3) ? bucketPath(path) : undefined;

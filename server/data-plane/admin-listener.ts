@@ -34,9 +34,12 @@ export interface AdminParts {
   readonly answerPeer?: MemberSlot['answerPeer'];
   /** The bearer token that remote clients need for metrics and details. It may change. */
   readonly metricsToken: string;
-  /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
+  /**
+   * A request that one of these proxies forwards is not local. This port never takes the PROXY
+   * protocol.
+   */
   readonly proxies?: TrustedProxies | undefined;
-  /** Plain HTTP still works with it, but no remote client is trusted there. */
+  /** Plain HTTP still works with TLS set, but no remote client is trusted there. */
   readonly tls?: ServerTls | undefined;
 }
 

@@ -111,7 +111,9 @@ const reportOf = async (rotation: CaRotation, parts: CertificateParts) => ({
   isRemovalPending: isRemovalPending(parts),
 });
 
-/** Clients must get the new CA before the public listeners show a certificate of it. */
+/**
+ * Clients must get the new CA before the public listeners show a certificate that it has signed.
+ */
 const firstHold = ({ listenersTls }: CertificateParts) =>
   listenersTls?.authority === undefined ? undefined : 'issue';
 
@@ -132,7 +134,7 @@ async function replaceCredentials(parts: CertificateParts, context: ServerContex
     if (!isFailure(err, 'missing')) throw err;
     context.log.warn({ err }, 'the generated administrator is gone, and gets no new credentials');
   }
-  // It shares admin.json too.
+  // This call shares admin.json too.
   await replaceMetricsToken(parts, context);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Opens the data plane, without listeners. Each step uses only the results of earlier ones. The
+ * Opens the data plane, without listeners. Each step uses only the results of earlier steps. The
  * data plane imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
 
@@ -72,7 +72,7 @@ export async function openDataPlane(
   const endpoints = endpointsAt(parts.baseAddress, settings.api);
   const objects = { ...storage, ...openObjects(storage, context, opened) };
   const gateway = await openVolumes(objects, context, opened);
-  // Regions and backups need the verifier, and its repairs need them.
+  // Regions and backups need the verifier, and its repairs need regions and backups.
   let others: { regions: LazyRegions; backups: Backups } | undefined;
   const openSources = async () => {
     if (others === undefined)

@@ -44,8 +44,9 @@ export interface DeviceContext extends StoreContext {
 }
 
 /**
- * A slow device continues opening in the background and a failed one is retried; until then they
- * refuse requests. After a configuration error, or if all fail, the opened ones are closed again.
+ * A slow device continues opening in the background and a failed device is retried; until then they
+ * refuse requests. After a configuration error, or if all devices fail, the opened devices are
+ * closed again.
  */
 export async function openDevices(
   folder: DataFolder,
@@ -97,11 +98,17 @@ export async function openDevices(
 
 const operatorErrors: ReadonlySet<FailureKind> = new Set(['invalid', 'denied', 'bug', 'closed']);
 
-/** Whatever the system reports about one disk stays with it. Other failures may end the start. */
+/**
+ * Whatever the system reports about one disk affects only that disk. Other failures may end the
+ * start.
+ */
 const isConfined = (error: unknown): boolean =>
   systemCodeOf(error) !== undefined || (isFailure(error) && !operatorErrors.has(error.kind));
 
-/** How many devices the start may lack. With replicas on other machines, one working is enough. */
+/**
+ * How many devices the start may lack. With replicas on other machines, one working device is
+ * enough.
+ */
 function absentMaxOf(map: ClusterMap | undefined, ids: readonly number[]): number {
   if (map === undefined || map.nodes.length > 0) return ids.length - 1;
   return Math.min(ids.length - 1, Math.floor((map.ring.replicaCount - 1) / 2));

@@ -13,7 +13,7 @@ interface Parts {
   readonly verifier: Pick<Verifier, 'partitionKeys'>;
 }
 
-/** It only saves listing the buckets at each start: their rows hold the result. */
+/** The cursor only saves listing the buckets at each start: their rows hold the result. */
 const cursor = 'handoff-checks';
 
 export function handoffChecks({ folder, objects, replicator, verifier }: Parts, log: Logger) {

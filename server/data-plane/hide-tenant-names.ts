@@ -4,7 +4,7 @@
  */
 import { createHmac } from 'node:crypto';
 
-/** Their values are IDs, or words of the program or the operator. */
+/** The values of these labels are IDs, or words of the program or the operator. */
 const openLabels: ReadonlySet<string> = new Set([
   ...['node', 'peer', 'region', 'target', 'certificate', 'version', 'worker', 'project', 'volume'],
   ...['device', 'drive', 'mount_point', 'block_device', 'model', 'serial', 'condition'],

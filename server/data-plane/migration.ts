@@ -73,7 +73,7 @@ export function openMigration(
     await startWanted();
     if (!folder.files.existsSync(folder.path(migrationSourceFile))) return 'idle' as const;
     const migrations = await load();
-    // As a warning, it reaches the output of a container.
+    // As a warning, the message reaches the output of a container.
     if (await migrations.advance(signal)) context.log.warn(await migrations.summary());
     return 'idle' as const;
   };

@@ -28,7 +28,7 @@ export interface Objects {
   readonly identity: ObjectIdentity;
   readonly authenticator: Authenticator;
   readonly iamChanges: Int32Array;
-  /** Like the authenticator's `isProjectOpen`, but a yes needs no quorum of members. */
+  /** Like the authenticator's `isProjectOpen`, but a positive answer needs no quorum of members. */
   wasProjectOpen(id: string): Promise<boolean>;
   readonly findKnownHolder: ReturnType<typeof followIdentity>['findKnownHolder'];
   readonly s3KeysOf: ReturnType<typeof followIdentity>['s3KeysOf'];

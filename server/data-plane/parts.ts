@@ -21,15 +21,15 @@ export interface DataPlaneParts {
   readonly only: ServiceSet;
   readonly membership: Membership;
   readonly guard: RollbackGuard;
-  /** Its calls wait for the control plane, or fail `busy`, while that is starting. */
+  /** The calls wait for the control plane, or fail `busy`, while the control plane is starting. */
   readonly control: ControlPlane;
-  /** Opens one more device of this process. An API node has none. */
+  /** Opens one more device of this process. An API node has no devices. */
   readonly openDevice?: (id: number) => Promise<DeviceService>;
   readonly ownDevices?: OwnDevices;
   /** The secret that placement hashes are salted with. */
   readonly salt: Buffer;
   readonly masterKeys: FolderKeys;
-  /** Only of a single machine under `pileus up`. */
+  /** Present only on a single machine under `pileus up`. */
   readonly machineRecord?: Pick<MachineRecord, 'report' | 'update'> | undefined;
   /** No other process coordinates reads and writes over these devices. */
   readonly soleCoordinator: boolean;

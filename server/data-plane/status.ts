@@ -61,7 +61,7 @@ export async function openStatus(
     ...links.work.failing(),
     ...(await control.failingWork()),
   ];
-  // Members add theirs to each other's status.
+  // Members add their rollbacks to each other's status.
   const rollbacks = () =>
     membership.isMember
       ? {}

@@ -1,7 +1,7 @@
 /**
  * The NBD sockets of guests. Guests run as separate users without access to the data folder, so the
- * hypervisor passes them this folder as an open descriptor. Any holder of it can connect; each
- * disk's secret controls access to that disk.
+ * hypervisor passes them this folder as an open descriptor. Any holder of that descriptor can
+ * connect; each disk's secret controls access to that disk.
  */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';

@@ -111,7 +111,9 @@ export const isQemuMissing = ({ compute }: Pick<Settings, 'compute'>): boolean =
   usesQemu(compute) &&
   findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;
 
-/** Whether to install the packages of servers. An operator's own QEMU comes with its own. */
+/**
+ * Whether to install the packages of servers. An operator's own QEMU comes with its own packages.
+ */
 export const lacksServerPackages = ({ compute }: Pick<Settings, 'compute'>): boolean =>
   usesQemu(compute) &&
   compute.qemuProgram === '' &&

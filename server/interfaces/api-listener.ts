@@ -121,7 +121,7 @@ export function sendGatewayError(response: ServerResponse, code: 502 | 503, mess
 export async function closeServer(server: Server, closeMs: number, clock: Clock): Promise<void> {
   const closed = new Promise<true>((resolve) => server.close(() => resolve(true)));
   const limit = clock.after(closeMs, () => server.closeAllConnections());
-  // A connection whose request ends later would stay open as an idle one.
+  // A connection whose request ends later would stay open as an idle connection.
   while ((await unlessLate(clock, 20, closed)) === undefined) server.closeIdleConnections();
   limit.cancel();
 }

@@ -23,7 +23,7 @@ export function renderOpenrc(
     // Otherwise Ironic's plugin makes `openstack project cleanup` demand its newest microversion.
     OS_BAREMETAL_API_VERSION: '1',
     OS_USERNAME: admin.username,
-    // Without it, clients prompt for the password.
+    // Without this variable, clients prompt for the password.
     OS_PASSWORD: admin.password,
     OS_PROJECT_NAME: admin.project,
     OS_USER_DOMAIN_NAME: admin.domain,

@@ -18,7 +18,9 @@ import {
 } from '#membership/ports';
 import type { Settings } from '../settings.ts';
 
-/** The addresses given to clients: the public ones if set, otherwise the listening ones. */
+/**
+ * The addresses given to clients: the public addresses if set, otherwise the listening addresses.
+ */
 export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): Endpoints {
   // A wildcard address is for listening; clients on this machine reach it by loopback.
   const local = isWildcard(baseAddress.host) ? '127.0.0.1' : baseAddress.host;

@@ -6,7 +6,7 @@ import { readVariable } from '#common/system/environment';
 export interface AskedMigration {
   /** The origin of a URL, or an absolute path. */
   readonly from: string;
-  /** By default the administrator's. */
+  /** By default the administrator's key. */
   readonly accessKey?: string;
   readonly secretKey?: string;
   readonly caFile?: string;

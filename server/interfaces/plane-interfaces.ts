@@ -40,19 +40,19 @@ export interface DataPlane {
   readonly shares: ShareServers;
   /** Whether volumes are still coming back from a backup of the whole cloud. */
   isRestoring(): Promise<boolean>;
-  /** The cluster port. `listen` fails with the reason if it cannot be opened. */
+  /** The cluster port. `listen` fails with the reason if the port cannot be opened. */
   readonly hosts: { listen(): Promise<void>; dismiss(name: string): Promise<void> };
   /** The data plane's calls of the control socket. */
   readonly calls: ControlCalls;
   /** The copy of identity has changed on disk. Resolves when the change is in force. */
   identityChanged(): Promise<void>;
-  /** On a member: resolves when the change is in force on the others too. */
+  /** On a member: resolves when the change is in force on the other members too. */
   readonly replicateIdentity?: () => Promise<void>;
   doubtfulS3Documents(
     projectIds: () => Promise<readonly string[]>,
     signal: AbortSignal,
   ): AsyncIterable<SuspectDocument>;
-  /** The accounts that have containers, with or without a project. It asks every device. */
+  /** The accounts that have containers, with or without a project. The call asks every device. */
   storedAccounts(): Promise<readonly string[]>;
   /** The object traffic counted since the last call. */
   takeTraffic(): Promise<TrafficByContainer>;
@@ -61,13 +61,16 @@ export interface DataPlane {
 
 /** The control plane, as the data plane uses it. */
 export interface ControlPlane extends IdentitySource, HostSessions {
-  /** Handles the operator calls that the data plane does not. */
+  /** Handles the operator calls that the data plane does not handle. */
   call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
   /** The control plane's metrics, as Prometheus text. */
   metrics(): Promise<string>;
-  /** Includes the compute hosts' work, and its own if it is a separate process. */
+  /**
+   * Includes the compute hosts' work, and the control plane's own work if the control plane is a
+   * separate process.
+   */
   failingWork(): Promise<readonly NodeWork[]>;
-  /** The key of an encrypted volume; undefined if the key manager has none with this id. */
+  /** The key of an encrypted volume; undefined if the key manager has no key with this id. */
   findVolumeKey(keyId: string): Promise<Buffer | undefined>;
   serviceProject(): Promise<string>;
   /** Whether a compute host may open a disk. */

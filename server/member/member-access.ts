@@ -56,7 +56,7 @@ export class MemberAccess {
     const endpoints = publishedEndpoints(this.endpoints(), only);
     const ca = clientCa(folder, context.settings.api, authority);
     const info = { endpoints, only, data: folder.root, pid, ...ca, admin, s3 };
-    // A running control plane keeps them current.
+    // A running control plane keeps these files current.
     if (!core.record.isLeading) writeClientFiles(folder, info, context.settings.s3.region);
     return info;
   }

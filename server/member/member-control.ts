@@ -1,4 +1,4 @@
-/** `ControlPlane` on a member: its calls go to the controller's. */
+/** `ControlPlane` on a member: its calls go to the controller's control plane. */
 
 import { Failure, isFailure, joinStreams } from '#common';
 import type { ControllerClient } from '#membership/members/controller/controller-client';
@@ -67,7 +67,7 @@ interface LoginCalls {
   remember(logins: readonly Login[]): Promise<void>;
 }
 
-/** A member that joins or returns gets the controller's. */
+/** A member that joins or returns gets the controller's cached logins. */
 function shareLogins({ mesh, record }: MemberCore, parts: Omit<LoginParts, 'broadcast'>) {
   const broadcast = (received: readonly Login[]) =>
     void mesh.gather('logins', (peer: LoginCalls) => peer.remember(received));

@@ -30,7 +30,7 @@ export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => 
   opened.defer(() => hypervisor.close());
   let network: NetworkHost | undefined;
   opened.defer(async () => await network?.close());
-  // A member that fails at each start must not pass for one that was stopped.
+  // A member that fails at each start must not pass for a member that was stopped.
   const lease = openLease(member, { hypervisor, isStopPlanned: () => session.hasJoined }, opened);
   const shutdowns = new GuestShutdowns(hypervisor, context.clock);
   const calls = {
@@ -74,7 +74,7 @@ interface GuestCalls {
   running(): Promise<number>;
 }
 
-/** They would be evacuated as after a power loss, although they could be migrated. */
+/** The guests would be evacuated as after a power loss, although they could be migrated. */
 function refuseRemovalWithGuests(member: RoleMember, list: Hypervisor['list']): void {
   const { peers } = member;
   peers.offer<GuestCalls>('guests', {

@@ -1,10 +1,10 @@
 /**
  * Wires a member together, on top of a data plane that is already open.
  *
- *  1. `openMember`: the certificate, the record, the connections to the others, and the devices'
- *     listener.
- *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the
- *     controller.
+ *  1. `openMember`: the certificate, the record, the connections to the other members, and the
+ *     devices' listener.
+ *  2. `start`: once the member is active, its roles open. Then the member resumes its term, if it
+ *     was the controller.
  */
 
 import { assert, Failure, messageOf, repeatPoll } from '#common';
@@ -133,7 +133,7 @@ export class RunningMember {
   };
   private hasRoles = false;
 
-  /** Each part uses only those before it. */
+  /** Each part uses only the parts before it. */
   constructor(parts: MemberParts, core: MemberCore, { transport, witnesses }: Connections) {
     const { context, dataPlane } = parts;
     const { process, control: local } = parts.local;
@@ -250,7 +250,7 @@ export class RunningMember {
     repeatPoll({ clock, log, name: 'certificate list', everyMs: 5_000, run: list }, roles);
   }
 
-  /** For `up`: waits briefly for the others, and for the control plane if it starts here. */
+  /** For `up`: waits briefly for the other members, and for the control plane if it starts here. */
   async settle(): Promise<void> {
     const { core, parts } = this;
     await core.waitUntil(() => core.isServing() && core.controller !== undefined, 3_000);

@@ -4,7 +4,7 @@ import { type AuditSink, inWords } from '#common/audit/audit-record';
 import { type CallName, callTable } from '#core/control/calls/call-table';
 import type { OperatorCall } from './server.ts';
 
-/** Every other call is recorded, so a new one is too. */
+/** Every other call is recorded, so a new call is recorded too. */
 const reads: ReadonlySet<string> = new Set<CallName>([
   ...(['info', 'status', 'verify', 'history', 'doubtful-documents', 'missing-buckets'] as const),
   ...(['forecast-loss', 'forecast-join', 'forecast-code'] as const),
@@ -87,7 +87,9 @@ export function describeCall(name: CallName): string {
 /** In the order in which they name the call's resource. */
 const naming = ['volume', 'container', 'name', 'device', 'key', 'id', 'address', 'host', 'to'];
 
-/** The only text arguments that are recorded. Others are passwords, tokens and URLs. */
+/**
+ * The only text arguments that are recorded. Other text arguments are passwords, tokens and URLs.
+ */
 const shown = new Set([
   ...naming,
   ...['account', 'project', 'role', 'snapshot', 'attachment', 'backup', 'image', 'source'],

@@ -48,7 +48,10 @@ export async function call<Name extends CallName>(
   throw wentAway();
 }
 
-/** `call` does this. A command of several calls does it first, so that it can be repeated. */
+/**
+ * `call` runs this check. A command of several calls runs the check first, so that it can be
+ * repeated.
+ */
 export async function checkSupported(folder: DataFolder, name: CallName, args: object) {
   const known: object = newArguments[name] ?? {};
   const used = Object.entries(known).find(([key]) => Reflect.get(args, key) !== undefined);

@@ -20,7 +20,7 @@ export const excludedFromBackup =
   /^(devices|mounted|gateway|run|log|kept|guests(-\d+)?|replicator|positions(\.new)?|openrc|restored-copy\.json|expiry-hold|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 /** Exists only in the archive. */
 export const deviceLinksFile = 'ring/device-links.json';
-/** Beside it: the path of the data folder that had those links. */
+/** Stored beside that file: the path of the data folder that had those links. */
 export const linkingFolderFile = 'ring/data-folder';
 /** The keys, the ring and the settings. Other symbolic links may lead to anything, of any size. */
 const followedLinks = /^((secrets|ring)(\/.+)?|[^/]+\.(yaml|json))$/;
@@ -80,7 +80,7 @@ export async function* packFolder(
   const zipped = createGzip();
   const piped = pipeline(tar, zipped);
   const written = writeEntries(tar, files);
-  // A failure of either is passed to the reader of the stream.
+  // A failure of either task is passed to the reader of the stream.
   for (const work of [piped, written]) work.catch((error: Error) => zipped.destroy(error));
   for await (const chunk of zipped) yield chunk as Buffer;
 }

@@ -41,7 +41,10 @@ export function otherRelease(folder: DataFolder, running: string): Failure {
   return new Failure('denied', 'other-version', message);
 }
 
-/** A cloud that ignores `releaseHeader` would carry out the call, so it must not get it. */
+/**
+ * A cloud that ignores `releaseHeader` would carry out the call, so such a cloud must not get the
+ * call.
+ */
 export async function refuseUnannounced(folder: DataFolder, call: string): Promise<void> {
   if (!isRefused(call, unannouncedRelease(folder))) return;
   if ((await probe(folder.path('run', 'control.sock'))) === 'closed') return;

@@ -12,7 +12,7 @@ export async function withScratch<T>(folder: DataFolder, work: Work<T>): Promise
   return await work(scratch.path);
 }
 
-/** The running cloud exports into this one, and may be another user if the command is root. */
+/** The running cloud exports into this folder, and may be another user if the command is root. */
 export function withSharedScratch<T>(folder: DataFolder, work: Work<T>): Promise<T> {
   const hadRunFolder = fs.existsSync(folder.path('run'));
   return withScratch(folder, (scratch) => {

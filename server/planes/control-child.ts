@@ -22,7 +22,7 @@ export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane }
 /** The second half of a start, after the database and identity. */
 export type OpenServices = (objectApi: ObjectApi) => Promise<ServedControlPlane>;
 
-/** One run of the control plane, in a child process or in this one. */
+/** One run of the control plane, in a child process or in this process. */
 export interface ControlPlaneInstance {
   readonly pid: number | undefined;
   /** Resolves to a description of the exit. */

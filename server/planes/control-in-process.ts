@@ -56,7 +56,8 @@ export class ControlInProcess implements ControlPlaneInstance {
 
   stop(how: 'orderly' | 'kill'): Promise<void> {
     this.stopping ??= this.close(how === 'kill' ? 0 : requestsMsMax);
-    // It cannot be killed alone, and must not act beside its successor.
+    // A control plane in this process cannot be killed alone, and must not act beside its
+    // successor.
     const limit = this.context.clock.after(stopMsMax[how], () => {
       const facts = { how, waitsFor: this.waitsFor, requests: this.requests };
       this.context.log.error(facts, 'the control plane did not stop in time; ending the process');

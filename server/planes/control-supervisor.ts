@@ -35,7 +35,7 @@ export class ControlPlaneSupervisor implements ControlPlaneProcess {
   private readonly closing = new AbortController();
   private readonly waiting = new Set<() => void>();
   private running: Promise<void> = Promise.resolve();
-  /** Undefined while it is stopped or stopping. */
+  /** Undefined while the control plane is stopped or stopping. */
   private enabled: AbortController | undefined;
   private child: ControlPlaneInstance | undefined;
   private served: ServedControlPlane | undefined;

@@ -26,7 +26,9 @@ export interface ServedDataPlane extends Omit<DataPlane, 'tls' | 'tables' | 'gat
 export interface Handover {
   readonly data: ServedDataPlane;
   readonly parts: Omit<ControlPlaneParts, 'folder'>;
-  /** Includes the data plane's settings, so a restart of the control plane alone changes none. */
+  /**
+   * Includes the data plane's settings, so a restart of the control plane alone changes no setting.
+   */
   readonly context: Pick<ServerContext, 'clusterId' | 'name' | 'settings'>;
 }
 
@@ -41,7 +43,7 @@ export interface ServedControlPlane {
 }
 
 export interface ControlRoot {
-  /** The data plane keeps the time for both. */
+  /** The data plane keeps the time for both planes. */
   ping(timeline: Timeline): Promise<void>;
   /** Opens the database and identity. */
   open(handover: Handover): Promise<{ openServices(): Promise<ServedControlPlane> }>;

@@ -1,4 +1,6 @@
-/** This machine's control plane, in a child process or in this one, and the ways to reach it. */
+/**
+ * This machine's control plane, in a child process or in this process, and the ways to reach it.
+ */
 import { Forwarder, type HttpRoute, type HttpTarget } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';

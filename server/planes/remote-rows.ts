@@ -67,7 +67,7 @@ export function remoteRows({ replace, ...rest }: ServedRows): Rows {
       },
     );
   };
-  // Updates of one row are serialized; otherwise all but one would have to retry.
+  // Updates of one row are serialized; otherwise all but one update would have to retry.
   const locks = new KeyedLocks();
   return {
     ...rest,

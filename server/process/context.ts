@@ -30,7 +30,7 @@ export interface WorkerShare {
 
 /** Something that every running worker does. Roles are taken in order, and left in reverse. */
 export interface WorkerRole<Calls> {
-  /** Loads its code. */
+  /** Loads the role's code. */
   load?(worker: Calls): Promise<void>;
   /** Must pass the main thread's current state, whose later changes go through `each`. */
   join(worker: Calls, number: number): Promise<void>;
@@ -41,7 +41,9 @@ export interface WorkerRole<Calls> {
 
 export interface WorkerThreads extends WorkerShare {
   readonly stores: WorkerStores;
-  /** Calls every running worker but the main thread. A role's own steps must not use it. */
+  /**
+   * Calls every running worker but the main thread. A role's own steps must not use this method.
+   */
   each<Calls extends object, Result>(call: (worker: Calls) => Promise<Result>): Promise<Result[]>;
   /** The result takes the role from the workers again. */
   addRole<Calls extends object>(role: WorkerRole<Calls>): Promise<() => Promise<void>>;

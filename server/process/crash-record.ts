@@ -1,6 +1,6 @@
 /**
  * The data plane's recent deaths, and the jobs that ran at each (../DESIGN.md). The file exists
- * while the process runs, so one that is found at the start means a death.
+ * while the process runs, so a file that is found at the start means a death.
  */
 import { type Static, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
@@ -32,7 +32,7 @@ export interface CrashRecordParts {
   /** How the last process ended, if the supervisor has outlived it. */
   readonly lastEnd: string | undefined;
   readonly bootId: string;
-  /** Of the cgroup. */
+  /** The memory limit of the cgroup. */
   readonly limitBytes: number | undefined;
 }
 
@@ -66,7 +66,7 @@ export class CrashRecord {
     });
   }
 
-  /** Lists repeated deaths in `status`, until an hour after the last. */
+  /** Lists repeated deaths in `status`, until an hour after the last death. */
   start(log: Logger): void {
     const { clock, limitBytes } = this.parts;
     const { deaths, suspects } = this;
@@ -91,7 +91,10 @@ export class CrashRecord {
     this.expiry = clock.after(leftMs, () => reportSuccess(log, work));
   }
 
-  /** For a process that exits by itself, perhaps too suddenly for `pauses` to have recorded it. */
+  /**
+   * For a process that exits by itself, perhaps too suddenly for `pauses` to have recorded the
+   * exit.
+   */
   noteExit(): void {
     this.write(this.pauses.working);
   }

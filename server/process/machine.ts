@@ -1,6 +1,6 @@
 /**
  * Everything that a process takes from the machine that it runs on. `workers/system-machine.ts` is
- * the real one, and the simulator passes its own (test/sim/product/DESIGN.md).
+ * the real machine, and the simulator passes its own machine (test/sim/product/DESIGN.md).
  */
 
 import type {
@@ -67,11 +67,11 @@ export interface Machine
   prepare(settings: Settings, log: Logger, opened: AsyncDisposableStack): void;
   /** Undefined if there is no memory that outlives a process. */
   openMemory(options: KeptMemoryOptions): Promise<KeptMemory | undefined>;
-  /** The same memory in another thread. Without it, volumes stay in the main thread. */
+  /** The same memory in another thread. Without this memory, volumes stay in the main thread. */
   readonly joinMemory: ((path: string) => KeptMemory) | undefined;
   /** Undefined if this machine cannot run workers. */
   openThreads(count: number): Threads | undefined;
-  /** Closes this process in order, or ends it at once. Its supervisor starts another. */
+  /** Closes this process in order, or ends it at once. Its supervisor starts a new process. */
   restart(how: 'orderly' | 'at once'): void;
 }
 
@@ -91,7 +91,7 @@ export interface Threads {
   spawn(start: WorkerStart, failed: (error: unknown) => void): Promise<Thread>;
   /** Prepares the call `connect` in both workers. */
   link(one: number, other: number): void;
-  /** After that thread has ended. */
+  /** Called after that thread has ended. */
   disconnect(worker: number): void;
   /** Offers the new connections of a listener to `take`. */
   divert(address: Address, take: TakeConnection): DivertedListener;

@@ -31,7 +31,7 @@ export const findPlane = (folder: DataFolder, plane: Plane): number | undefined 
 /** Names the command that waits for a start, from before the cloud has a PID file of its own. */
 export const starterFileOf = (folder: DataFolder): string => folder.path('run', 'starter.pid');
 
-/** For a cloud that has no control socket: whether one is on its way. */
+/** For a cloud that has no control socket: whether the cloud is starting. */
 export const isStarting = (folder: DataFolder): boolean =>
   (findRunningPid(folder) ?? findProcess(starterFileOf(folder))) !== undefined;
 

@@ -8,11 +8,11 @@ import type { ServiceSet } from '#membership/endpoints';
 export interface Supervisor {
   /** Represents the whole cloud in `run/pid`, `up --json` and `status`. */
   readonly pid: number;
-  /** How often it has restarted the data plane. */
+  /** How often the supervisor has restarted the data plane. */
   readonly restarts: number;
-  /** How the previous one ended, as in `was ended by SIGKILL`. */
+  /** How the previous data plane ended, as in `was ended by SIGKILL`. */
   readonly lastEnd?: string | undefined;
-  /** After this call it restarts this process when that exits. */
+  /** After this call the supervisor restarts this process whenever it exits. */
   notifyReady(): void;
 }
 
@@ -21,7 +21,7 @@ export const isKnownV8 = process.versions.v8.startsWith('14.6.');
 
 /**
  * With V8's initial young generation of 1 MiB, the objects of requests in flight are promoted, and
- * only a full mark frees them. In a larger one they die young.
+ * only a full mark frees them. In a larger young generation, these objects die young.
  */
 export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
 /** Otherwise every 64 MiB of new buffers triggers a full mark (../DESIGN.md). */
@@ -37,7 +37,10 @@ if (isKnownV8) dataPlaneFlags.push('--heap-growing-percent=150');
  * Otherwise a small heap is marked as soon as its young generation could fill it (../DESIGN.md).
  */
 if (isKnownV8) dataPlaneFlags.push('--initial-old-space-size=128');
-/** It discards optimized code in every pause. `IdleMemory` waits longer (../DESIGN.md). */
+/**
+ * V8's memory reducer discards optimized code in every pause. `IdleMemory` waits longer
+ * (../DESIGN.md).
+ */
 if (isKnownV8) dataPlaneFlags.push('--no-memory-reducer');
 /** V8 has four helper threads for all workers by default. 0 sizes the pool by the cores. */
 if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');

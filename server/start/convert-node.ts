@@ -1,6 +1,7 @@
 /**
- * A storage node's side of `pileus join` with a member's token. It keeps its folder and devices,
- * and serves until the controller has admitted it. It is a node until `pileus.json` is written.
+ * A storage node's side of `pileus join` with a member's token. The node keeps its folder and
+ * devices, and serves until the controller has admitted it. The machine stays a node until
+ * `pileus.json` is written.
  */
 
 import { createHash } from 'node:crypto';

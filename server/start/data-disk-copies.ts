@@ -32,7 +32,8 @@ export async function openMachineRecord(
     file ? [decodeRecordCopy(file, masterKeys.chain())] : [],
   );
   const marker = ifThere(() => folder.files.readFileSync(fromDisksMarkerPath(folder), 'utf8'));
-  // The disks may have been used with another key since this folder, or its backup, last ran.
+  // The disks may have been used with another master key since this folder, or its backup, last
+  // ran.
   if (marker !== undefined || copies.includes(undefined)) {
     parts.onStep('reading the names on the data disks');
     await findFormerPlacement(folder, { ...parts, isKeyKnown: Boolean(marker) });

@@ -1,6 +1,6 @@
 /** The termination signals of `pileus run`. */
 
-/** Resolves at the first SIGTERM or SIGINT. A second one ends the process at once. */
+/** Resolves at the first SIGTERM or SIGINT. A second signal ends the process at once. */
 export function firstSignal(): Promise<void> {
   return new Promise((resolve) => {
     const stop = () => {

@@ -6,8 +6,8 @@
  * 3. It writes the shared files, the record, the map, the device links, and last `pileus.json`.
  *
  * An interrupted join starts over, and the controller replaces the earlier attempt. In the folder
- * of a storage node, it keeps the devices (`convert-node.ts`). A machine that brings disks of the
- * cluster takes the place of a member (`returning-folder.ts`).
+ * of a storage node, the join keeps the devices (`convert-node.ts`). A machine that brings disks of
+ * the cluster takes the place of a member (`returning-folder.ts`).
  */
 
 import { Value } from 'typebox/value';
@@ -54,7 +54,7 @@ export interface JoinClusterOptions {
   readonly devices: readonly string[];
   readonly allowShared?: boolean;
   readonly force?: boolean;
-  /** The caller has checked the folder and the ports, and may listen on some. */
+  /** The caller has checked the folder and the ports, and may listen on some of the ports. */
   readonly isMachineChecked?: boolean;
 }
 
@@ -108,7 +108,7 @@ export async function writeMemberFolder(
   const ids = members.find(({ id }) => id === application.id)?.devices.map(({ id }) => id) ?? [];
   await new SharedFiles(folder, silentLogger, readSettings).apply({}, files);
   await saveRecord(folder, state);
-  // A node may have received a newer map meanwhile, and its devices must not accept older ones.
+  // A node may have received a newer map meanwhile, and its devices must not accept older maps.
   const ownEpoch = (node && loadMap(folder)?.epoch) ?? 0;
   if (map.epoch >= ownEpoch) saveMap(folder, decodeMap(map, 'the controller'));
   if (node === undefined) linkDevices(folder, choice.devices, ids);
@@ -183,7 +183,7 @@ async function describeNewMachine(
   };
 }
 
-/** Settings that were prepared for this machine apply to it alone. */
+/** Settings that were prepared for this machine apply only to this machine. */
 function keepOwnSettings(folder: DataFolder): void {
   readSettings(folder);
   const [shared, local] = [folder.path('settings.yaml'), folder.path('settings.local.yaml')];

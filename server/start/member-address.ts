@@ -1,4 +1,7 @@
-/** Checks the address with which a member starts. It may differ from the last one. */
+/**
+ * Checks the address with which a member starts. The address may differ from that of the last
+ * start.
+ */
 import { ensureFree, Failure, isFailure, systemNet } from '#common';
 import { commandName, shellWord } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';

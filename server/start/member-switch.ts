@@ -170,7 +170,8 @@ export class MemberSwitch implements MemberSlot {
       await this.startRoles(member, plane);
       return member;
     } catch (error) {
-      // The supervisor restarts it as a member or as a single machine, whichever the folder now is.
+      // The supervisor restarts this process as a member or as a single machine, whichever the
+      // folder now is.
       context.log.error({ err: error }, 'cannot become a member; restarting the data plane');
       context.machine.restart('orderly');
       throw error;

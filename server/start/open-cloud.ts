@@ -59,7 +59,7 @@ export interface RunningCloud extends RunningPlanes {
 }
 
 export interface CloudComponents {
-  /** `folder` must be on it. */
+  /** `folder` must be on this machine. */
   readonly machine: Machine;
   readonly supervisor: Supervisor;
   readonly crashes?: CrashRecord;
@@ -124,7 +124,7 @@ export async function openCloud(
     const isSeparate = processes === 'two' || (processes === 'auto' && only === 'all');
     const retriesFirstStart = isMember || supervisor.restarts > 0;
     const controlPlane = localControlPlane({ folder, isSeparate, retriesFirstStart }, main, opened);
-    // A member starts it only as the controller.
+    // A member starts the control plane only as the controller.
     if (!isMember) controlPlane.process.start();
     const salt = Buffer.from(
       ensureSecret(folder, 'salt', () => randomHex(random, 24)),
@@ -170,7 +170,7 @@ export async function openCloud(
       log,
       clock,
       local: new Map(devices),
-      // Its disk may now be unmounted or unplugged.
+      // The device's disk may now be unmounted or unplugged.
       onLeft: (id) => void closeLeftDevice({ folder, devices: stoppable, membership, log }, id),
       member: self?.name,
       saveMap: async (next) => {
@@ -212,7 +212,8 @@ export async function openCloud(
         supervisor,
         controlPlane,
         isMember,
-        // The same on every member, so that a new controller takes over the operations at once.
+        // The name is the same on every member, so that a new controller takes over the operations
+        // at once.
         controlPlaneName: firstProcessName,
       },
       context,

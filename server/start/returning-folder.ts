@@ -40,7 +40,7 @@ export interface ReturningFolder extends RecordCopy, BaseAddress {
   readonly disks: readonly FoundDisk[];
 }
 
-/** Empty if no folder holds a device. Otherwise all must, and of one cluster. */
+/** Empty if no folder holds a device. Otherwise all folders must hold devices of one cluster. */
 export async function findBroughtDisks(folder: DataFolder, paths: readonly string[]) {
   const disks = await findDisks(folder, paths);
   const [first] = disks;
@@ -82,7 +82,8 @@ export async function writeFolderFromDisks(
   const ring = disks[0] && (await findMapOfDisks(folder, disks[0].clusterId, devices));
   const members = copy === undefined ? [] : activeMembers(copy.state.committed.value);
   if (ring !== undefined && members.length === 0 && (copy !== undefined || isAlone(ring))) {
-    // Where a key had no copy, the start finds out whether it is this one.
+    // An empty copy stands for a key that had no copy. The start finds out whether that is the
+    // given key.
     if (masterKey && !copy && copies.length > 0 && copies.every(({ length }) => length > 0))
       throw noCopy(disks.length, copies.length);
     if (masterKey === undefined && copies.length === 0)
@@ -109,7 +110,7 @@ export async function writeFolderFromDisks(
   await writeReturningFolder(folder, { ...copy, id: member.id, host, portBase, disks });
 }
 
-/** A first start must not take a single machine's disks for new ones. */
+/** A first start must not take a single machine's disks for new disks. */
 export async function refuseUsedDisks(folder: DataFolder, { devices = [] }: CloudStartOptions) {
   const [disk] = await findDisks(folder, devices);
   const ring = disk && (await findMapOfDisks(folder, disk.clusterId, devices));
@@ -167,7 +168,7 @@ export async function writeReturningFolder(
   linkDevices(folder, [], []);
   for (const device of own) await markMissing(folder, deviceName(device.id));
   for (const disk of disks) setLink(folder, deviceName(disk.id), disk.path);
-  // What it had promised in elections is lost with the folder.
+  // What the member had promised in elections is lost with the folder.
   await (await openGuardStore(folder)).save({
     ...firstGuardState,
     hasLostVotes: true,
@@ -183,7 +184,7 @@ export async function writeReturningFolder(
   writePrivate(folder.files, folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
 }
 
-/** The member that admits this one may have been restored from an older backup. */
+/** The member that admits this member may have been restored from an older backup. */
 async function newestState(
   folder: DataFolder,
   given: ReturningFolder,

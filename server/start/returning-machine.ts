@@ -1,6 +1,6 @@
 /**
  * Writes the data folder of a single machine that has lost its own, from its data disks. With a
- * copy of its record, the keys and settings return. Without one, the start creates a new
+ * copy of its record, the keys and settings return. Without such a copy, the start creates a new
  * administrator. `pileus.json` comes last, so an interrupted attempt starts over.
  */
 

@@ -55,7 +55,9 @@ type Print = (line: string) => void;
 /** How long a storage node waits for the controller before it reports that it is ready. */
 const vouchMsMax = 3_000;
 
-/** An API node with a copy of the first node's certificate follows the address in it. */
+/**
+ * An API node with a copy of the first node's certificate follows the address in that certificate.
+ */
 function controllerOf(config: NodeConfig): ClusterPort | undefined {
   if (config.controller !== undefined || config.name === 'front') return config.controller;
   const { subject, subjectAltName = '' } = new X509Certificate(
@@ -211,7 +213,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
 
 export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
   return live(config, print, async (opened, refusal) => {
-    // A storage process should neither load these nor keep them in memory.
+    // A storage process should neither load these modules nor keep them in memory.
     const { startPlanes } = await import('./start-planes.ts');
     const { localControlPlane } = await import('../planes/local-control-plane.ts');
     const folder = dataFolder(config.data);

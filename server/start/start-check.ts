@@ -21,7 +21,7 @@ import { type BaseAddress, portBaseDefault, portOf, type Service } from '#member
 import { folderFreeBytesMin } from '../process/folder-watch.ts';
 import { waitForKilledPlanes } from '../process/pid-files.ts';
 
-/** The options of `pileus up`. Missing ones come from the data folder or the defaults. */
+/** The options of `pileus up`. Missing options come from the data folder or the defaults. */
 export interface CloudStartOptions {
   readonly portBase?: number;
   readonly host?: string;
@@ -154,7 +154,7 @@ async function checkNewSpace(folder: DataFolder): Promise<void> {
   throw new Failure('busy', 'disk-full', message, { facts: { path: folder.root } });
 }
 
-/** An existing cloud starts on a full disk, since only a running one can delete data. */
+/** An existing cloud starts on a full disk, since only a running cloud can delete data. */
 export async function makeRoom(folder: DataFolder): Promise<void> {
   if ((await freeBytesOf(folder)) >= folderFreeBytesMin) return;
   const { openingBytes, regainSpace } = await import('#storage-node');

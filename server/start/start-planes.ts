@@ -1,7 +1,7 @@
 /**
- * The start order of every process that serves clients: `pileus up` and an API node. The
- * control plane's process was spawned earlier, so that it loads its program while the devices open.
- * It ends with this process, and repeats its own steps whenever it is restarted alone.
+ * The start order of every process that serves clients: `pileus up` and an API node. The control
+ * plane's process was spawned earlier, so that it loads its program while the devices open. That
+ * process ends with this process, and repeats its own steps whenever it is restarted alone.
  */
 
 import { messageOf } from '#common';
@@ -119,7 +119,7 @@ export async function startPlanes(
     await reloadAllCertificates(context);
     await listenForVolumes(plane, context, opened);
   }
-  // Likewise, its services use these listeners.
+  // Likewise, the control plane's services use these listeners.
   opened.defer(() => controlProcess.close());
 
   // 5. The services open, their operations continue, and the API and the dashboard answer.

@@ -58,7 +58,9 @@ const startArgument = argumentOf((text): number | 'any' => {
   return (Number(hours) * 60 + Number(minutes)) * 60_000;
 });
 
-/** Below it, one file would wait for minutes. A bare number is most likely meant as Mbit/s. */
+/**
+ * Below this rate, one file would wait for minutes. A bare number is most likely meant as Mbit/s.
+ */
 const bandwidthArgument = argumentOf((text) => {
   const rate = rateLimitArgument(text);
   if (rate > 0 && rate < 65_536) throw badInput('expected at least 64KiB, in bytes per second');

@@ -92,7 +92,7 @@ export function reviewCommand(): Command {
   ]);
 }
 
-/** Null for all. */
+/** Null selects all. */
 function chosen(
   ids: readonly string[],
   all: boolean | undefined,

@@ -63,7 +63,10 @@ async function showUsage(input: Input): Promise<void> {
   print(renderTable([...headings, ...ofUploads, ...ofSaving], rows));
 }
 
-/** Folders arrive in order, so only the largest and those that can still grow are kept. */
+/**
+ * Folders arrive in order, so only the largest folders and the folders that can still grow are
+ * kept.
+ */
 async function measure(input: Input) {
   const { bucket: container, project, top } = input;
   const prefix = (input.prefix ?? '').replace(/[^/]$/, '$&/');

@@ -18,7 +18,7 @@ export async function renderForecast({
   largest,
   lowers,
 }: CodeForecast): Promise<string> {
-  // It loads the ring's code, which other commands do not need.
+  // This import loads the ring's code, which other commands do not need.
   const { isSmaller } = await import('#membership/ring/failure-domains');
   const cost = `The erasure code ${k}+${m} stores ${Number(((k + m) / k).toFixed(2))} bytes for each byte`;
   if (largest === 'device')

@@ -79,7 +79,7 @@ export function importCommand(): Command {
   ]).addCommand(start.exitOverride(), { isDefault: true });
 }
 
-/** The name is not looked up in other projects: a tenant who took it would get the data. */
+/** The name is not looked up in other projects: a tenant who took the name would get the data. */
 async function startImport(options: StartOptions): Promise<void> {
   const folder = folderOf(options);
   giveSecretFiles(folder);
@@ -113,7 +113,7 @@ function sourceArgument(text: string): StartOptions['from'] {
   );
 }
 
-/** Includes the imports of Swift segment containers, which its large objects depend on. */
+/** Includes the imports of Swift segment containers, which the bucket's large objects depend on. */
 async function withSegments(path: ContainerPath, options: ReportOptions): Promise<ImportStatus[]> {
   const main = await call(folderOf(options), 'import-show', path);
   const names = [`${main.bucket}_segments`, `${main.bucket}+segments`];
@@ -144,7 +144,7 @@ async function report(statuses: readonly ImportStatus[], options: ReportOptions)
   if (options.wait && all.some(({ state }) => state !== 'completed')) process.exitCode = 1;
 }
 
-/** Also returns once two passes in a row have failed keys, because those need the operator. */
+/** Also returns once two passes in a row have failed keys, because those keys need the operator. */
 function follow(first: ImportStatus, options: ReportOptions): Promise<ImportStatus> {
   const { account, container } = first;
   let [polls, shown] = [0, ''];

@@ -70,7 +70,7 @@ const sumOf = (counts: Readonly<Record<string, number>>) =>
 async function start(input: Input, scope: Scope): Promise<void> {
   const request = { ...pathOf(input), ...scope, prefix: input.prefix ?? '' };
   const running = await call(folderOf(input), 'bucket-restore-show', pathOf(input));
-  // The server joins an equal restore, and refuses any other.
+  // The server joins an equal restore, and refuses any other restore.
   if (running?.state === 'running')
     return await follow(input, await call(folderOf(input), 'bucket-restore-start', request));
   const preview = await readPreview(input, request);

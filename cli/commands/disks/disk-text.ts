@@ -59,7 +59,7 @@ function cellsOf(device: RingDeviceStatus): string[] {
   ];
 }
 
-/** One long value must not widen the whole table. `--json` has it in full. */
+/** One long value must not widen the whole table. `--json` has the value in full. */
 const fitted = (cell: string): string =>
   cell.length > cellLengthMax ? `${cell.slice(0, cellLengthMax - 1)}…` : cell || '-';
 

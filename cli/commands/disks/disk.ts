@@ -110,7 +110,7 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
       const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;
       throw new Failure('unreachable', 'refill-blocked', message);
     }
-    // Its fragments are rebuilt while it catches up.
+    // The device's fragments are rebuilt while it catches up.
     const isComplete = device.refilled === undefined && device.catchingUp !== true;
     if (isComplete && device.state !== 'failed') return true;
     const { done = 0, partitions: total = 0 } = device.refilled ?? {};

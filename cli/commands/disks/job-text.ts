@@ -33,7 +33,7 @@ export function renderJobs(
   return ['', renderTable(['job', 'where', 'progress', 'expected end', 'state'], rows)];
 }
 
-/** `parts` are all idle, or none is. */
+/** `parts` are all idle, or none is idle. */
 function cellsOf(parts: readonly NodeJob[], nowMs: number): string[] {
   const timesOf = (field: 'lastEndedAt' | 'expectedEndAt') =>
     parts.flatMap((part) => (part[field] === undefined ? [] : Date.parse(part[field])));

@@ -195,7 +195,10 @@ async function waitUntilJoined(folder: DataFolder, line: ProgressLine): Promise<
   });
 }
 
-/** It cannot serve before enough others are back, so it does not wait for those. */
+/**
+ * The member cannot serve before enough other members are back, so the command does not wait for
+ * them.
+ */
 async function waitUntilReturned(folder: DataFolder, line: ProgressLine): Promise<void> {
   const startedMs = performance.now();
   await waitWithin({ everyMs: 500, limitMs: returnMsMax }, async () => {

@@ -91,7 +91,7 @@ const renderLeft = (left: RegionProtection): string =>
     ? `In region ${left.region}: ${renderUnderReplicated(left).join('\n')}`
     : `Region ${left.region} was not checked: ${left.error}. Repeat the command afterwards.`;
 
-/** Empty if there are none. */
+/** Empty if no resource is under-replicated. */
 export function renderUnderReplicated(summary: UnderReplicatedSummary | undefined): string[] {
   if (summary === undefined || summary.resources.length === 0) return [];
   const { buckets, volumes, resources, remedy } = summary;

@@ -24,7 +24,7 @@ export interface Source {
   readonly machine: string;
   readonly stream: RequestStream;
   from?: LogPosition | undefined;
-  /** Its older records are not wanted, but it has not said where they end. */
+  /** The source's older records are not wanted, but the source has not said where they end. */
   sinceMs?: number | undefined;
   oldestMs?: number | undefined;
   dropped: number;
@@ -78,7 +78,7 @@ export class MergedLogs {
     return all.slice(Math.max(0, all.length - count));
   }
 
-  /** All further matches, until every log is at its end. It holds one page of each source. */
+  /** All further matches, until every log is at its end. Holds one page of each source. */
   async *onward(): AsyncGenerator<FoundRequest[], void, undefined> {
     const unfinished = new Map<Source, string>(this.sources.map((source) => [source, '']));
     let held: FoundRequest[] = [];
@@ -119,7 +119,7 @@ export class MergedLogs {
       source.dropped += page.dropped;
       return { ...page, records: page.records.map((record) => ({ ...record, machine })) };
     } catch (error) {
-      // Without the first machine, no other can be asked.
+      // Without the first machine, no other machine can be asked.
       if (!isFailure(error) || machine === this.logs.machines[0]) throw error;
       source.failure = error.message;
       return undefined;

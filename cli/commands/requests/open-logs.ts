@@ -7,7 +7,7 @@ import { searchRequests } from '#proxy/request-log/search';
 import { call } from '#server/operator/client';
 import type { RequestLogs } from './merged-logs.ts';
 
-/** A key works in all joined regions, so a search for one includes their logs. */
+/** A key works in all joined regions, so a search for a key includes their logs. */
 export async function openRequestLogs(
   folder: DataFolder,
   withRegions = false,

@@ -94,7 +94,7 @@ function mainWait({ client_ms, queue_ms, device_ms, device, total_ms }: FoundReq
   return `${ms === client_ms ? 'client' : ms === queue_ms ? 'queue' : device} ${renderMs(ms)}`;
 }
 
-/** From when on the logs have every request, and what is missing from them. */
+/** Since when the logs have every request, and what is missing from them. */
 export function renderCoverage(sources: readonly Source[]): string[] {
   const machines = Map.groupBy(sources, ({ machine }) => machine);
   return [...machines].flatMap(([machine, streams]) => {

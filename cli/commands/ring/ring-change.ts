@@ -184,7 +184,7 @@ export async function waitForRingChange(
     });
     return status.state !== 'running' && status;
   });
-  // The change that is done may be another one, after an undo or under a new controller.
+  // The change that is done may be another change, after an undo or under a new controller.
   if (final.state === 'done' && remove.length + drain.length > 0) {
     const { devices } = await pollController(folderOf(options), 'status');
     const kept = devices.flatMap(({ name, weight }) =>

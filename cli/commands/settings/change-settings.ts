@@ -4,8 +4,9 @@
  * 1. Every running member checks the proposed file, as its start would. Nothing is stored before.
  * 2. The file is written, and the cloud restarts.
  * 3. If that fails, the previous file is put back. A start that fails does so by itself
- *    (`server/settings-fallback.ts`); members that took the change already restart once more.
- *    A restart that only the operator may begin is no failure of the settings, and they stay.
+ *    (`server/settings-fallback.ts`); members that took the change already restart once more. A
+ *    restart that only the operator may begin is no failure of the settings, and the new settings
+ *    stay.
  */
 
 import { systemClock } from '#common/clock';
@@ -44,7 +45,7 @@ export async function changeSettings(
   for (const warning of warnings) say(`Warning: ${warning}`);
   if (changed.length > 0) say(`Changed ${changed.join(', ')} in ${folder.path('settings.yaml')}.`);
   if (!isInForce) say('The settings apply from the next `pileus up`.');
-  // Also without a change, because an earlier command may have ended before its restart.
+  // Restarts even without a change, because an earlier command may have ended before its restart.
   else
     await restartCloud(options).catch(async (error: unknown) => {
       if (!isFailure(error) || isUnfinished(error)) throw error;
@@ -61,7 +62,7 @@ export async function changeSettings(
 const restartCloud = (options: OutputOptions) =>
   restart({ ...options, timeout: 600, isQuiet: options.json === true });
 
-/** By the code with which the cloud refuses to restart, whatever its settings are. */
+/** Keyed by the code with which the cloud refuses to restart, whatever its settings are. */
 const manualRestarts: Readonly<Record<string, string>> = {
   'needs-downtime':
     'a cloud with fewer than three members stops while it restarts. To apply them, run `pileus restart --allow-downtime`',
@@ -72,7 +73,7 @@ const manualRestarts: Readonly<Record<string, string>> = {
 /** The restart may still succeed without this command. */
 const isUnfinished = ({ kind }: Failure) => kind === 'busy' || kind === 'unreachable';
 
-/** With the previous file back in place. Returns the failure to report. */
+/** Called with the previous file back in place. Returns the failure to report. */
 async function recover(options: OutputOptions, failure: Failure): Promise<Failure> {
   const folder = folderOf(options);
   const isUndone = failure.code === 'settings-undone';

@@ -20,7 +20,7 @@ export async function checkInCloud(
   }
 }
 
-/** After a restart, which succeeds also with the previous settings. */
+/** Called after a restart, which succeeds also with the previous settings. */
 export async function refuseUndone(folder: DataFolder): Promise<void> {
   const cause = (await checkInCloud(folder, {}))?.undone;
   if (cause === undefined) return;

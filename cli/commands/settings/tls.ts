@@ -58,7 +58,7 @@ export function tlsCommand(): Command {
   );
 }
 
-/** Without an option about it, the certificate comes from where the settings say. */
+/** Without a certificate option, the certificate comes from where the settings say. */
 function settingsFor(options: OnOptions): Record<string, string> {
   const { name, bucketDomain, websiteDomain, certificate, key, acme } = options;
   return {

@@ -8,7 +8,7 @@ import { renderOpenrc } from '#server/interfaces/client-files';
 
 interface TenantLogin {
   readonly dashboard: string | undefined;
-  /** Absent if it was written to a file. */
+  /** Absent if the `openrc` was written to a file. */
   readonly openrc?: string;
 }
 

@@ -5,7 +5,7 @@ import { runnable } from '../../hints.ts';
 import { cloudCommand, type OutputOptions, print, printDocument } from '../options.ts';
 import { volumeCall } from './volume-call.ts';
 
-/** Each snippet's key in the JSON output, and the only protocol that has it. */
+/** Each snippet's key in the JSON output, and the only protocol that has the snippet. */
 const snippets = {
   libvirt: { key: 'libvirt', only: undefined },
   'libvirt-setup': { key: 'libvirt_setup', only: undefined },

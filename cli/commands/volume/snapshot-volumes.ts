@@ -43,7 +43,7 @@ async function snapshotVolumes(given: string[], options: SnapshotOptions, comman
 export const takenAt = ({ createdUs }: SnapshotSummary): string =>
   new Date(createdUs / 1000).toISOString();
 
-/** The ID comes first, where scripts take it from. */
+/** The ID comes first, because scripts read it from there. */
 function printSnapshot(snapshot: SnapshotSummary): void {
   const { id, name, sizeBytes } = snapshot;
   print(`${id}  ${takenAt(snapshot)}  ${renderBytes(sizeBytes).padEnd(9)} ${printableLine(name)}`);

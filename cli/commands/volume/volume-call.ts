@@ -1,4 +1,4 @@
-/** The way from `pileus volume` to its cloud: the control socket, or else the volume API. */
+/** The route from `pileus volume` to its cloud: the control socket, or else the volume API. */
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import type { CallName, CallResult, CommandArguments } from '#core/control/calls/call-table';
@@ -6,7 +6,7 @@ import { type CallOptions, call } from '#server/operator/client';
 import { type DataOptions, folderOf } from '../options.ts';
 
 interface Place extends DataOptions {
-  /** For a command that undoes an earlier one: the way that the earlier one took. */
+  /** For a command that undoes an earlier command: the route that the earlier command took. */
   readonly wasRemote?: boolean | undefined;
 }
 
@@ -31,7 +31,9 @@ export async function volumeCall<Name extends CallName>(
   return await callRemotely(name, args, options);
 }
 
-/** The operator's commands create the project that they are given. An `openrc` has its own. */
+/**
+ * The operator's commands create the project that they are given. An `openrc` has its own project.
+ */
 export async function ensureProject(place: DataOptions, name: string | undefined): Promise<void> {
   if (name !== undefined && !isRemote(place))
     await call(folderOf(place), 'tenant-project-create', { name });

@@ -1,4 +1,7 @@
-/** Every field of the file. The check, the schema, the comparison and the export derive from it. */
+/**
+ * Every field of the file. The check, the schema, the comparison and the export derive from these
+ * declarations.
+ */
 
 import { isFailure } from '#common/failure';
 import { badInput } from '#common/input/bad-input';
@@ -236,7 +239,7 @@ export const volumeFields = {
   size: field('Its size, such as 10GiB', volumeSize, volumeSizeRules),
   snapshots: field('The snapshots to keep, as in {hourly: 24, daily: 7}', values.schedule, {
     initial: new Map(),
-    // A schedule that has ended leaves its snapshots to the next one.
+    // A schedule that has ended leaves its snapshots to the next schedule.
     asks: (wanted, present = new Map(), isNew) =>
       !isNew &&
       wanted.size > 0 &&

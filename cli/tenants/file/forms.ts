@@ -19,14 +19,14 @@ export interface Form<T> {
   /** JSON Schema. */
   readonly schema: object;
   read(node: YamlNode, reading: Reading): T;
-  /** Undefined leaves it out of an export. */
+  /** Undefined leaves the value out of an export. */
   write(value: T): unknown;
 }
 
 export interface Field<T> extends Form<T> {
   /** The value of a new resource, which an export omits. */
   readonly initial?: T;
-  /** By default, a value is met by an equal one. */
+  /** By default, a value is met by an equal value. */
   isMet?(wanted: T, present: T | undefined): boolean;
   /** The consequence for which a change must be confirmed. */
   asks?(wanted: T, present: T | undefined, isNew: boolean): string | false;
@@ -128,7 +128,7 @@ export const recordOf = <F extends Fields>(fields: F): Form<Values<F>> => ({
     ),
 });
 
-/** A file with more is no file of tenants, and is not read further. */
+/** A file with more mistakes is not a file of tenants, and is not read further. */
 export const mistakesMax = 100;
 
 function entriesOf(node: YamlNode, holder: object, { lines, mistakes }: Reading) {
@@ -146,7 +146,7 @@ function unknown(name: string, value: YamlNode, fields: Fields): string {
   return `${what}. The fields are ${Object.keys(fields).join(', ')}`;
 }
 
-/** Notes a refusal as a mistake and returns false, so that one run names all of them. */
+/** Notes a refusal as a mistake and returns false, so that one run names all mistakes. */
 export function attempt(
   { mistakes }: Pick<Reading, 'mistakes'>,
   line: number,

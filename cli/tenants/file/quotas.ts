@@ -64,7 +64,7 @@ export const quotas: Form<Quotas> = {
       : new Map([...limits].map(([key, value]) => [key, limitForm(key).write(value)])),
 };
 
-/** Only those that differ from their defaults. */
+/** Only the quotas that differ from their defaults. */
 export function quotasOf(
   limits: ProjectPage['defaults'],
   defaults: ProjectPage['defaults'],

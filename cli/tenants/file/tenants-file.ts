@@ -14,7 +14,7 @@ import { parseTree, pasted, type YamlNode } from './yaml-tree.ts';
 export interface TenantsFile {
   readonly path: string;
   readonly tenants: Tenants;
-  /** Of a field or name in one of the objects and maps of `tenants`. */
+  /** The line of a field or name in one of the objects and maps of `tenants`. */
   lineOf(holder: object | undefined, name: string): number;
 }
 
@@ -84,8 +84,8 @@ export function refuseMistakes(path: string, mistakes: readonly Mistake[], hint 
 }
 
 /**
- * It quotes what YAML 1.1 would misread, since Helm reads that version. What a terminal would act
- * on is in double quotes, where the escapes of `printableText` are YAML's own.
+ * Quotes what YAML 1.1 would misread, since Helm reads that version. What a terminal would act on
+ * is in double quotes, where the escapes of `printableText` are YAML's own.
  */
 export function renderTenants(tenants: Tenants): string {
   const options = { aliasDuplicateObjects: false, compat: 'yaml-1.1' } as const;

@@ -1,4 +1,7 @@
-/** The forms of single values. Where a command has an option for one, its parser reads it. */
+/**
+ * The forms of single values. Where a command has an option for a value, that option's parser reads
+ * the value.
+ */
 import { resolve } from 'node:path';
 import { formatExactBytes } from '#common/amounts';
 import { readOperatorFile } from '#common/documents/operator-file';
@@ -119,7 +122,7 @@ export const schedule: Form<Counts> = {
   write: formatCounts,
 };
 
-/** It has no text form, so that no plan, export or error can show it by accident. */
+/** A secret has no text form, so that no plan, export or error can show it by accident. */
 export class Secret {
   readonly #text: string;
 

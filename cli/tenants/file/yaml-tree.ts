@@ -19,12 +19,12 @@ type Content =
   | { readonly kind: 'map'; readonly entries: ReadonlyMap<string, YamlEntry> };
 
 export interface YamlEntry {
-  /** Of the key. */
+  /** The line of the key. */
   readonly line: number;
   readonly value: YamlNode;
 }
 
-/** A value counts as its characters, and so many more. */
+/** A value counts as its characters, plus this number. */
 const nodeSize = 16;
 const sizeMax = 40_000_000;
 
@@ -34,7 +34,7 @@ export const pasted = /^[‘’‚“”„]|^\s|\s$|[\u200b\u2060\ufeff]/;
 export function parseTree(text: string, { allowsAliases = true } = {}): YamlNode {
   const { contents, lineAt } = parseYaml(text);
   const anchors = new Map<string, YamlNode>();
-  // Of all values so far, so that no alias is copied before it is counted.
+  // The size of all values so far, so that no alias is copied before it is counted.
   let size = 0;
   let deepest = 0;
   const count = (line: number, more: number, depth: number) => {

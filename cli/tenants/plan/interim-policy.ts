@@ -18,7 +18,9 @@ function statementsOf(policy: Policy | null, effect: 'Allow' | 'Deny'): Fields[]
   return all.filter(({ Effect }) => Effect === effect).map(({ Sid: _, ...rest }) => rest);
 }
 
-/** Whether `wide` applies to every request that `narrow` does. It errs only towards false. */
+/**
+ * Whether `wide` applies to every request that `narrow` does. The result errs only towards false.
+ */
 function covers(wide: Fields, narrow: Fields): boolean {
   const rest = ({ Action: _a, Resource: _r, ...others }: Fields) => others;
   const matches = (pattern: Policy, value: Policy) =>

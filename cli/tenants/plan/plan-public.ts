@@ -1,4 +1,4 @@
-/** The changes of `public`, `publicAccessBlock` and `website`, as those of what is stored. */
+/** The changes of `public`, `publicAccessBlock` and `website`, as changes of what is stored. */
 import { publicBlocks } from '#core/control/calls/storage-call-table';
 import type { PublicBlock } from '#proxy';
 import { type Bucket, publicSettings } from '../file/declarations.ts';
@@ -16,7 +16,9 @@ export interface BucketSubject {
 interface PublicChange {
   readonly details: readonly string[];
   readonly asks: readonly string[];
-  /** Afterwards. A new bucket is created with them, and needs no `narrow`. */
+  /**
+   * The blocks after the change. A new bucket is created with these blocks, and needs no `narrow`.
+   */
   readonly blocks: readonly PublicBlock[];
   readonly narrow: Make | undefined;
   readonly widen: Make | undefined;
@@ -44,7 +46,7 @@ export function planPublic(
   refuseContradictions(plan, wanted, access);
   const block = blocks.filter((one) => !held.includes(one));
   const unblock = held.filter((one) => !blocks.includes(one));
-  // Lifting a block must not revive the public grants that it has kept from working.
+  // Lifting a block must not revive the public grants that the block has kept from working.
   const setsAcl = isChanged || unblock.includes('IgnorePublicAcls');
   const [from, to] = [rankOf(before.public), rankOf(access ?? before.public)];
   const set =
@@ -88,7 +90,7 @@ function accessForWebsite(
   return isOpen || rankOf(present?.public) > 0 ? undefined : 'read';
 }
 
-/** As `pileus bucket public`: opening lifts the blocks of ACLs, and not those of policies. */
+/** As `pileus bucket public`: opening lifts the blocks of ACLs, and not the blocks of policies. */
 function blocksFor(access: Bucket['public'], held: readonly PublicBlock[]): readonly PublicBlock[] {
   if (access === 'off') return publicBlocks;
   const lifts = access !== 'per-object' || held.length === publicBlocks.length;

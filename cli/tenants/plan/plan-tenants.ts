@@ -17,7 +17,7 @@ export interface PlanOptions {
   readonly user?: string | undefined;
 }
 
-/** Every cloud has them. */
+/** Every cloud has these projects. */
 const builtIn = ['admin', 'demo'];
 
 export function planTenants(file: TenantsFile, cloud: Cloud, options: PlanOptions): Plan {

@@ -1,4 +1,4 @@
-/** What a comparison of the file with the cloud collects. It calls nothing. */
+/** What a comparison of the file with the cloud collects. A plan makes no calls. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Field, Fields, Values } from '../file/forms.ts';
 import type { TenantsFile } from '../file/tenants-file.ts';

@@ -126,7 +126,7 @@ function phraseOf(words: string, type: string): string {
   return `${words} ${link} ${type}`;
 }
 
-/** The resources that the parameters name, and the segments after the last one. */
+/** The resources that the parameters name, and the segments after the last parameter. */
 function parsePath(path: string, params: Readonly<Record<string, string>>) {
   const addressed: Addressed[] = [];
   let tail: string[] = [];
@@ -140,7 +140,8 @@ function parsePath(path: string, params: Readonly<Record<string, string>>) {
       const collection = tail.at(-1);
       const outer = addressed.at(-1);
       if (collection !== undefined) addressed.push({ type: typeOf(collection), id });
-      // A second parameter for one resource. One without any is the project before a path.
+      // A second parameter for one resource. A parameter without any resource is the project ID at
+      // the start of a path.
       else if (outer !== undefined)
         addressed.splice(-1, 1, {
           type: outer.type,
@@ -160,7 +161,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   );
 }
 
-/** Users choose the keys of these, so no key says that its value is harmless. */
+/** Users choose the keys of these fields, so no key says that its value is harmless. */
 const freeForm =
   /^(parameters|environment|files|template|meta|metadata|extra_specs|config|weights)$/;
 
@@ -208,7 +209,7 @@ export function resourceOf({ addressed, creates }: AuditSubject, { body, reply }
     else if (value !== main?.name) details.set(key, text);
   }
   if (main?.type === 'credential') {
-    // Its ID is a digest, and its blob is secret.
+    // The credential's ID is a digest, and its blob is secret.
     const access = /"access": ?"([!#-[\]-~]{1,128})"/.exec(textOf(made.blob) ?? '')?.[1];
     if (access !== undefined) details.set('access_key', access).set('type', String(made.type));
   }
@@ -231,7 +232,7 @@ function valueText(key: string, value: unknown): string | undefined {
     .join(', ');
 }
 
-/** Whom a login names, so that a refused one says so too. */
+/** The user whom a login names, so that the record of a refused login has the name too. */
 export function claimedBy(body: unknown) {
   const { identity } = fieldsOf(body);
   const { password, totp, application_credential: credential } = isObject(identity) ? identity : {};

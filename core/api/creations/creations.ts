@@ -5,8 +5,8 @@
  *  2. Each transaction of the handler records its inserted rows in that row, in the same commit.
  *  3. The response is stored encrypted, and replayed to every retry.
  *  4. A retry that finds no response (after a crash or a failure) looks up the inserted resources
- *     and returns them. The handler runs again only if none exists. Its calls to other services
- *     have keys too (`child-keys.ts`), so it reuses what the first attempt created there.
+ *     and returns them. The handler runs again only if no such resource exists. Its calls to other
+ *     services have keys too (`child-keys.ts`), so it reuses what the first attempt created there.
  */
 import { createHash } from 'node:crypto';
 import type { Transaction } from 'kysely';

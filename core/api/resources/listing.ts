@@ -69,7 +69,9 @@ function sortsOf(
   return [...sorts, ['id', sorts.at(-1)?.[1] ?? usual]];
 }
 
-/** Applies `fields=id,name` or `fields=id&fields=name`; without it, returns all fields. */
+/**
+ * Applies `fields=id,name` or `fields=id&fields=name`; without that parameter, returns all fields.
+ */
 export function pickFields<V extends object>(view: V, query: URLSearchParams): Partial<V> {
   const names = query.getAll('fields').flatMap((value) => value.split(','));
   if (names.length === 0) return view;

@@ -25,7 +25,7 @@ export interface Paging<DB, TB extends keyof DB, R, T = R> {
   readonly unknownMarker?: ((marker: string) => Error) | 'first-page';
   /** Filters a batch by what SQL cannot compute. Batches are read until the page is full. */
   readonly keep?: ((batch: readonly R[]) => readonly T[] | Promise<readonly T[]>) | undefined;
-  /** A full page links to the next one even if that is empty, as in Cinder and Heat. */
+  /** A full page links to the next page even if that page is empty, as in Cinder and Heat. */
   readonly linksFullPage?: boolean;
   readonly counted?: boolean;
 }
@@ -115,7 +115,10 @@ function takePosition(row: object, keys: SortKeys): unknown[] {
   return position;
 }
 
-/** Rows after the position in the first key, or equal in it and after it in the others. */
+/**
+ * Selects the rows that are after the position in the first key, or equal in that key and after the
+ * position in the other keys.
+ */
 function after(keys: SortKeys, position: readonly unknown[]): RawBuilder<boolean> {
   return keys.reduceRight((rest, { value, descending, nullable }, index) => {
     const at = position[index];

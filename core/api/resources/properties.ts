@@ -14,16 +14,16 @@ export interface Properties<Q, R> {
   readonly path: string;
   /** The key that wraps all pairs, such as `metadata`. */
   readonly member: string;
-  /** The key that wraps a single pair, such as `meta`; without it the pair is unwrapped. */
+  /** The key that wraps a single pair, such as `meta`; if absent, the pair is unwrapped. */
   readonly single?: string;
-  /** The schema of pairs in a body; a single pair may have a stricter one. */
+  /** The schema of pairs in a body; a single pair may have a stricter schema. */
   readonly pairs: TSchema;
   readonly pair?: TSchema;
   /** A verb without a policy has no route. */
   readonly policies: Readonly<Partial<Record<Verb, string>>>;
   /** Defaults to 200. */
   readonly statuses?: Readonly<Partial<Record<Verb, number>>>;
-  /** Whether a merge returns the request's pairs instead of the resulting ones. */
+  /** Whether a merge returns the request's pairs instead of the resulting pairs. */
   readonly echoes?: boolean;
   read(request: Q): Promise<Pairs>;
   /** Stores and returns `after(present)`. `input` holds the pairs of the request. */

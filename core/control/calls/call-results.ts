@@ -37,9 +37,9 @@ export interface VolumeSummary {
   /** The volume shares the blobs of its source object. */
   readonly shares?: boolean;
   readonly durability?: 'local' | 'replicated';
-  /** The cluster member that has it open. */
+  /** The cluster member that has the volume open. */
   readonly holder?: string;
-  /** The clients that may write it. Absent if there is none. */
+  /** The clients that may write to the volume. Absent if there are none. */
   readonly holders?: readonly HolderView[];
   /** The plain exports that may not write until `volume release`. Absent if there is none. */
   readonly fenced?: readonly string[];
@@ -50,7 +50,10 @@ export interface VolumeSummary {
   readonly state: string;
   /** The allocated bytes. Absent if they could not be measured in time. */
   readonly used?: number;
-  /** What its own data takes on each replica, and the part that only snapshots and clones keep. */
+  /**
+   * What the volume's own data takes on each replica, and the part that only snapshots and clones
+   * keep.
+   */
   readonly stored?: number;
   readonly snapshot_bytes?: number;
   /** What deleted volumes keep on each replica for this clone and others. Absent if nothing. */
@@ -66,7 +69,7 @@ export interface VolumeSummary {
 }
 
 export interface DeletedVolumeSummary extends VolumeSummary {
-  /** In ISO 8601. It can be undeleted until then. */
+  /** In ISO 8601. The volume can be undeleted until then. */
   readonly kept_until: string;
 }
 
@@ -92,7 +95,7 @@ export interface CreatedUser {
 
 /** A row of `image create` and `list`. */
 export interface ImageSummary {
-  /** The ID of its stored data, which images may share. */
+  /** The ID of the image's stored data, which images may share. */
   readonly content?: string;
   readonly id: string;
   readonly name: string;
@@ -123,7 +126,7 @@ export interface MasterKeyState {
 
 /** Includes the counts that `container show` prints. */
 export interface ContainerState extends ShardState {
-  /** The partition keys of its objects derive from this. */
+  /** The partition keys of the container's objects derive from this ID. */
   readonly id: string;
   readonly objects: number;
   readonly bytes: number;
@@ -150,9 +153,9 @@ export interface StackPlanEntry {
     readonly resource: string;
     readonly physical_resource_id: string | null;
     readonly what: string;
-    /** False if it depends on values that are known only during the update. */
+    /** False if the change depends on values that are known only during the update. */
     readonly certain: boolean;
-    /** 0 if it cannot be restored. */
+    /** 0 if the resource cannot be restored. */
     readonly restorable_seconds: number;
   }[];
 }
@@ -230,14 +233,14 @@ export interface UserSummary {
   readonly name: string;
   readonly enabled: boolean;
   readonly projects: readonly { readonly name: string; readonly role: string }[];
-  /** For an IAM user, which has these in place of a role. */
+  /** For an IAM user, which has buckets and policies in place of a role. */
   readonly iam?: Pick<IamUserState, 'buckets' | 'policies'>;
 }
 
 /** NBD has only the attachment and the URI. */
 export interface VolumeExportInfo extends Pick<ExportConnection, 'snippets' | 'warning'> {
   readonly attachment: string;
-  /** The ID of the snapshot that it serves in place of the volume. */
+  /** The ID of the snapshot that the export serves in place of the volume. */
   readonly snapshot?: string;
   readonly portal?: string;
   readonly target?: string;
@@ -247,7 +250,7 @@ export interface VolumeExportInfo extends Pick<ExportConnection, 'snippets' | 'w
   /** With `--tls`: a line of a `keys.psk` file. */
   readonly psk?: string;
   readonly uri: string;
-  /** In a cluster without a shared address: all gateways that serve it, as `HOST:PORT`. */
+  /** In a cluster without a shared address: all gateways that serve the export, as `HOST:PORT`. */
   readonly addresses?: readonly string[];
 }
 
@@ -262,7 +265,7 @@ export interface RoundReport {
 export interface CloudInfo {
   readonly only: ServiceSet;
   readonly endpoints: PublishedEndpoints;
-  /** The password is empty if it was changed through the API. So are deleted S3 keys. */
+  /** The password is empty if it was changed through the API. Deleted S3 keys are empty too. */
   readonly admin: { username: string; password: string; project: string; domain: string };
   readonly s3: { access_key: string; secret_key: string };
   /** Absent if S3 accepts any region. */

@@ -93,7 +93,7 @@ const volumeSettings = {
   snapshots: optional(text(100)),
 };
 const s3Endpoint = Type.Object({
-  /** Without a path, which no request would use. */
+  /** The URL has no path, which no request would use. */
   endpoint: Type.String({ maxLength: 2_048, pattern: '^[^/]+//[^/?#@]+/*\\s*$' }),
   accessKey: password,
   secretKey: password,
@@ -114,7 +114,7 @@ const backupTarget = {
   s3: optional(
     Type.Object({ s3: s3Endpoint, bucket: name, prefix: Type.String({ maxLength: 512 }) }),
   ),
-  /** Of the admin project. */
+  /** A container of the admin project. */
   container: optional(name),
 };
 const backupAccess = { ...backupTarget, passphrase: optional(password) };
@@ -132,7 +132,7 @@ const backup = text(512);
 const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
 const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
 
-/** Null for none, and absent for that of the present key. */
+/** Null for no Vault key. If absent, the Vault key of the present master key is used. */
 const vault = optional(
   Type.Union([Type.Object({ address: text(2048), key: text(256), tokenFile: path }), Type.Null()]),
 );
@@ -215,7 +215,7 @@ export const callTable = {
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 
   'host-add': takes(machine).returns<HostAdded>(),
-  // From the controller's data plane, during a rotation of the CA.
+  // The controller's data plane makes this call during a rotation of the CA.
   'host-certified': takes({}).returns<string[]>(),
   'host-certificate': takes({
     name,
@@ -253,7 +253,7 @@ export const callTable = {
   'user-iam-create': takes({
     name,
     container: text(256),
-    /** Of the bucket. */
+    /** The project of the bucket. */
     project: optional(name),
     readOnly: flag,
   }).returns<answers.CreatedUser>(),
@@ -278,7 +278,7 @@ export const callTable = {
   'user-key-suspend': takes({ key: name }).returns<answers.KeyState>(),
   'user-key-resume': takes({ key: name }).returns<answers.KeyState>(),
   'user-key-delete': takes({ name, key: name }).returns<void>(),
-  // From the controller's data plane, at the end of a rotation of the CA.
+  // The controller's data plane makes this call at the end of a rotation of the CA.
   'user-replace-token-keys': takes({}).returns<void>(),
   'user-rotate-admin': takes({ password, areExposed: flag }).returns<void>(),
   'user-password': takes({ name, password }).returns<void>(),
@@ -303,7 +303,10 @@ export const callTable = {
   'event-list': takes({ after: filter, type: filter, limit }).returns<answers.EventPage>(),
   'event-end': takes({}).returns<{ cursor: string }>(),
   'audit-list': takes(auditFilter).returns<answers.AuditSummary[]>(),
-  /** In the order of their arrival. Without `after` and `since`, it only returns the log's end. */
+  /**
+   * Lists the records in the order of their arrival. Without `after` and `since`, the call only
+   * returns the log's end.
+   */
   'audit-feed-list': takes({ ...auditFilter, after: optional(integer(0, 2 ** 53 - 1)) }).returns<{
     records: (answers.AuditSummary & { cursor: number })[];
     cursor: number;

@@ -22,29 +22,36 @@ export interface CredentialView {
   readonly object: string | null;
   readonly volume: string | null;
   readonly volume_id: string | null;
-  /** `ended`: its holder is deleted. */
+  /** `ended`: the credential's holder is deleted. */
   readonly state: CredentialState | 'ended';
   readonly suspended_by: 'holder' | 'administrator' | null;
   readonly created_at: string | null;
   readonly expires_at: string | null;
   readonly last_used_at: string | null;
-  /** The IDs of other users who were shown its secret, and with whom it stops too. */
+  /**
+   * The IDs of other users who were shown the secret. The credential also stops working when one of
+   * them loses access.
+   */
   readonly readers: readonly string[];
-  /** All members of the project could read its secret. */
+  /** All members of the project could read the credential's secret. */
   readonly is_known_to_project: boolean;
 }
 
 const id = text(1_024);
 
 export const credentialCallTable = {
-  /** With `user`, also the secrets that the user's projects hold and show to their members. */
+  /**
+   * With `user`, also lists the secrets that the user's projects hold and show to their members.
+   */
   'credential-list': takes({
     project: optional(name),
     container: optional(text(256)),
     volume: optional(name),
     user: optional(name),
   }).returns<readonly CredentialView[]>(),
-  /** Without `to`, the project becomes the holder. Without `ids`, it moves no keys or offers. */
+  /**
+   * Without `to`, the project becomes the holder. Without `ids`, the call moves no keys or offers.
+   */
   'credential-hand-over': takes({
     name,
     to: optional(name),

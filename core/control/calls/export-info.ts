@@ -7,7 +7,7 @@ interface Wanted {
   readonly iscsi?: boolean | undefined;
   readonly tls?: boolean | undefined;
   readonly readOnly?: boolean | undefined;
-  /** Its ID. */
+  /** The snapshot's ID. */
   readonly snapshot?: string | undefined;
 }
 

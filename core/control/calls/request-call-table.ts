@@ -10,7 +10,10 @@ export interface LoggedRefusal {
   readonly path: string;
   readonly status: number;
   readonly address?: string;
-  /** These three are absent if the request was refused before or after the decision on access. */
+  /**
+   * These three fields are absent if the request was refused before or after the decision on
+   * access.
+   */
   readonly caller?: string;
   readonly action?: string;
   readonly resource?: string;
@@ -23,7 +26,7 @@ export interface SilentMachine {
 }
 
 export interface CloudRates extends RequestRates {
-  /** Their requests are not counted. */
+  /** The requests of these machines are not counted. */
   readonly silent: readonly SilentMachine[];
 }
 

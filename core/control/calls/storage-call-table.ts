@@ -47,19 +47,19 @@ export interface BucketDetails extends BucketSummary {
   readonly disks?: ConversionState['disks'];
   readonly has_disk_classes?: boolean;
   readonly unconverted?: ConversionState['unconverted'];
-  /** Only from `bucket-show`, since it reads a page of rows. */
+  /** Only from `bucket-show`, since the estimate reads a page of rows. */
   readonly compression?: CompressionSaving;
   readonly expire_days?: number | null;
   readonly expire_versions_days?: number | null;
   readonly expire_uploads_days?: number | null;
   readonly object_lock?: LockOption | null;
   readonly lifecycle_rules?: number;
-  /** Of `lifecycle_rules`, those that only move objects to another class. */
+  /** The number of `lifecycle_rules` that only move objects to another class. */
   readonly transition_rules?: number;
   readonly refuses_v2_links?: boolean;
   readonly encryption?: string | null;
   readonly cors_origins?: readonly string[];
-  /** The addresses of its website. `/~BUCKET/` redirects to the first. */
+  /** The addresses of the bucket's website. `/~BUCKET/` redirects to the first. */
   readonly website_urls?: readonly string[];
 }
 
@@ -76,7 +76,7 @@ export interface ProjectQuotas extends OfProject {
   >;
   /** Absent in a cloud of an earlier release. */
   readonly rates?: RateLimits & {
-    /** Only those that have a limit. */
+    /** Only the buckets that have a limit. */
     readonly buckets: readonly (RateLimits & { readonly name: string })[];
   };
 }
@@ -88,7 +88,7 @@ export interface Cursor {
   readonly marker?: string;
 }
 
-/** A page may be empty although another follows. */
+/** A page may be empty although another page follows. */
 export interface CallPage<Entry> {
   readonly entries: readonly Entry[];
   readonly next?: Cursor | undefined;
@@ -181,9 +181,9 @@ export const storageCallTable = {
     access: optional(access),
     /** For a new bucket, in place of `access`. */
     blocks,
-    /** With `blocks`. */
+    /** Used together with `blocks`. */
     policy: optional(text(100_000)),
-    /** With it, an existing bucket is converted. */
+    /** If set, an existing bucket is converted. */
     code: optional(erasureCode),
   }).returns<BucketDetails>(),
   'bucket-delete': takes(bucket).returns<OfProject & { readonly name: string }>(),

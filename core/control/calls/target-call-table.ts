@@ -3,10 +3,10 @@ import { Type } from 'typebox';
 import type { TargetComparison, TargetView } from '#proxy';
 import { flag, integer, name, optional, takes, text } from '#wire/operator/call-table';
 
-/** Empty removes it. */
+/** An empty value removes the secret. */
 const secret = (lengthMax: number) => optional(Type.String({ maxLength: lengthMax }));
 
-/** What is absent stays. */
+/** Absent fields keep their values. */
 const change = {
   name,
   url: optional(text(4_096)),
@@ -26,7 +26,10 @@ export const targetCallTable = {
   'target-list': takes({}).returns<readonly TargetView[]>(),
   /** What `target-set` would change, and whether the receiver could then be reached. */
   'target-compare': takes(change).returns<TargetComparison>(),
-  /** With `checks`, it refuses a new address or new credentials unless it can connect with them. */
+  /**
+   * With `checks`, the call refuses a new address or new credentials unless it can connect with
+   * them.
+   */
   'target-set': takes({
     ...change,
     expects: Type.Optional(Type.Enum(['new', 'present'])),

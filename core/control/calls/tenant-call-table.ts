@@ -24,9 +24,9 @@ export interface ProjectPage
 export interface UserSettings {
   readonly roles: UserSummary['projects'];
   readonly keys: readonly UserKey[];
-  /** The inline policies of an IAM user, without those that are its grants. */
+  /** The inline policies of an IAM user, without the policies that represent its grants. */
   readonly policies: Readonly<Record<string, string>>;
-  /** Of the secrets in the request, those that are in force. */
+  /** Which of the secrets in the request are in force. */
   readonly matches: { readonly password: boolean; readonly keys: readonly string[] };
 }
 
@@ -49,25 +49,28 @@ const secret = text(4_096);
 const policy = Type.Union([text(100_000), Type.Null()]);
 
 export const tenantCallTable = {
-  /** The projects of the default domain, without the cloud's internal one. */
+  /** The projects of the default domain, without the cloud's internal project. */
   'tenant-project-list': takes({ after: cursor }).returns<ProjectPage>(),
   /** Returns the project if it exists. */
   'tenant-project-create': takes({ name }).returns<{ id: string; name: string }>(),
   'tenant-iam-list': takes({ project: name }).returns<readonly UserSummary[]>(),
   'tenant-bucket-list': takes({ project: name, marker: optional(text(256)) }).returns<{
     readonly buckets: readonly BucketSettings[];
-    /** Those of a new bucket. Release 0.7 reports no blocks. */
+    /** The public access blocks of a new bucket. Release 0.7 reports no blocks. */
     readonly new_blocks?: readonly PublicBlock[];
     readonly next?: string | undefined;
   }>(),
-  /** `isOpened` lets a public policy take effect in a bucket that blocks those. */
+  /** `isOpened` lets a public policy take effect in a bucket that blocks public policies. */
   'tenant-policy-set': takes({
     project: name,
     container: text(256),
     policy,
     isOpened: Type.Boolean(),
   }).returns<void>(),
-  /** In one write. `acl` replaces the public grants of the bucket's ACLs, and blocks nothing. */
+  /**
+   * Makes the change in one write. `acl` replaces the public grants of the bucket's ACLs, and
+   * blocks nothing.
+   */
   'tenant-public-set': takes({
     project: name,
     container: text(256),
@@ -82,14 +85,14 @@ export const tenantCallTable = {
     user: text(512),
     right: Type.Enum(['none', 'read', 'write']),
   }).returns<void>(),
-  /** In these calls, `iam` is the project of an IAM user. Without it, the user is Keystone's. */
+  /** In these calls, `iam` is the project of an IAM user. Without `iam`, the user is Keystone's. */
   'tenant-user-show': takes({
     name,
     iam: optional(name),
     password: optional(secret),
     secrets: optional(Type.Array(Type.Object({ accessKey: name, secret }), { maxItems: 1_000 })),
   }).returns<UserSettings>(),
-  /** The user gets no role, no password and no key. `project` is its default. */
+  /** The user gets no role, no password and no key. `project` is the user's default project. */
   'tenant-user-create': takes({
     name,
     iam: optional(name),
@@ -98,7 +101,10 @@ export const tenantCallTable = {
   /** The user keeps its custom roles. */
   'tenant-role-set': takes({ name, project: name, role: Type.Enum(tenantRoles) }).returns<void>(),
   'tenant-user-policy-set': takes({ name, iam: name, policyName: name, policy }).returns<void>(),
-  /** Creates or changes a key. What is absent stays, and a new key's secret is then random. */
+  /**
+   * Creates or changes a key. Absent fields keep their values, and a new key's secret is then
+   * random.
+   */
   'tenant-key-set': takes({
     name,
     iam: optional(name),

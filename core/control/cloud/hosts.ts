@@ -116,7 +116,7 @@ const leavingView = ({ id, name, projectId, status, way, to, reason }: LeavingSe
   reason: reason ?? null,
 });
 
-/** A reason disables the host: it gets no new servers, and keeps those that it has. */
+/** A reason disables the host: the host gets no new servers, and keeps its present servers. */
 export async function setHost(
   { ask }: HostParts,
   request: Request,

@@ -8,7 +8,7 @@ export type OperatorCall = <Name extends CallName>(
   args?: CommandArguments<Name>,
 ) => Promise<CallResult<Name>>;
 
-/** The messages of these kinds are meant for the operator; others only go to the log. */
+/** The messages of these kinds are meant for the operator; other messages only go to the log. */
 const codes: Partial<Record<FailureKind, string>> = {
   invalid: 'operator-invalid',
   denied: 'operator-denied',

@@ -68,7 +68,7 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
     route.post('/v1/cloud/devices', {
       policy: 'device:add',
       body: NewDevice,
-      // A remote caller cannot inspect the path, so it must be a mounted disk.
+      // A remote caller cannot inspect the path, so the path must be a mounted disk.
       handle: async ({ body }) =>
         createdReply(await call('ring-add-device', { ...body, mounted: true })),
     }),

@@ -31,7 +31,7 @@ interface Entry {
   readonly sinceS: number;
   /** For each span, a ring with the sums of `fields` in each slot. */
   readonly rings: Readonly<Record<Span, Float32Array>>;
-  /** Its requests, of which older ones count less. */
+  /** The bucket's requests, of which older requests count less. */
   weight: number;
   activeS: number;
 }

@@ -13,7 +13,7 @@ import {
 import { type MachineLoad, MachineLoads } from './machine-load.ts';
 
 export interface Reading {
-  /** Changes when the process restarts, and its counters with it. */
+  /** Changes when the process restarts, which also resets its counters. */
   readonly run: string;
   readonly counts: readonly number[];
   readonly machine?: { readonly name: string; readonly load: MachineLoad };

@@ -43,7 +43,9 @@ export function reportOf(history: History, span: Span, nowS: number): HistoryRep
   };
 }
 
-/** An idle process takes fewer samples. Each is repeated, so that the graph shows no outage. */
+/**
+ * An idle process takes fewer samples. Each sample is repeated, so that the graph shows no outage.
+ */
 function spread(sample: Sample, stepS: number): Sample[] {
   const steps =
     sample.seconds > 2 * idlePollS ? 1 : Math.max(1, Math.floor(sample.seconds / stepS));

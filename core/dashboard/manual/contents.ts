@@ -31,7 +31,9 @@ export function parseContents(markdown: string, contentsPath: string): Part[] {
     });
 }
 
-/** Needs no script: the part with the current page is open, and so are the short ones. */
+/**
+ * The side bar needs no script: the part with the current page is open, and so are the short parts.
+ */
 export function renderSidebar(parts: readonly Part[], current: string): string {
   const sections = parts.map(({ title, groups }) => {
     const hasCurrent = groups.some(({ pages }) => pages.some(({ path }) => path === current));

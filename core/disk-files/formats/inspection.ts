@@ -27,7 +27,7 @@ export interface InspectionLimits {
   readonly virtualBytesMax: number;
   /** With `docker`, an archive is a container image instead of raw bytes. */
   readonly containerFormat?: string | undefined;
-  /** Nobody has said that it is raw, so an archive or a web page is rejected. */
+  /** Nobody has said that the file is raw, so an archive or a web page is rejected. */
   readonly isUndeclared?: boolean;
 }
 

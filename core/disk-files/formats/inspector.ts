@@ -1,10 +1,10 @@
 /**
  * Detects and checks a stream's format and virtual size. It ignores names and declared formats.
  *
- *  1. The first 34 KiB are buffered and matched against all formats. A file that matches two is
- *     rejected, because another program might choose the other one.
+ *  1. The first 34 KiB are buffered and matched against all formats. A file that matches two
+ *     formats is rejected, because another program might choose the other format.
  *  2. The format's checker sees every byte, and retains only the regions that it needs.
- *  3. At the end it gets the last bytes, where some formats have a footer.
+ *  3. At the end the checker gets the last bytes, where some formats have a footer.
  */
 import type { Checker } from './checker.ts';
 import { compressionOf, foreignFormatOf } from './foreign.ts';
@@ -52,7 +52,10 @@ export class ImageInspector {
     this.limits = limits;
   }
 
-  /** Throws `invalid` as early as possible. It copies what it retains, as `chunk` may be reused. */
+  /**
+   * Throws `invalid` as early as possible. Copies the bytes that it retains, as `chunk` may be
+   * reused.
+   */
   feed(chunk: Buffer): void {
     this.total += chunk.length;
     this.keepTail(chunk);
@@ -78,7 +81,7 @@ export class ImageInspector {
     if (another !== undefined)
       throw refuse('file', `it has the signatures of both ${format} and ${another}`);
     const foreign = foreignFormatOf(head);
-    // It can refer to files too, and is not in use for images.
+    // QED can refer to other files too, and is not in use for images.
     if (foreign === 'QED') throw refuse('file', 'QED images are not supported');
     if (format === undefined && foreign !== undefined && this.limits.isUndeclared === true)
       throw notADisk(foreign);
@@ -96,7 +99,10 @@ export class ImageInspector {
   }
 }
 
-/** The formats whose signature is in the header. A fixed VHD has none: see `rawChecker`. */
+/**
+ * The formats whose signature is in the header. A fixed VHD has no signature there: see
+ * `rawChecker`.
+ */
 export function formatsOf(head: Buffer): ContentFormat[] {
   const starts = (text: string, at = 0) => head.toString('latin1', at, at + text.length) === text;
   const uint32At = (at: number) => (head.length >= at + 4 ? head.readUInt32BE(at) : 0);

@@ -37,7 +37,7 @@ export function readOvf(bytes: Buffer, format: ContentFormat, limits: Inspection
   const files = filesOf(envelope, format);
   const disks = children(child(envelope, 'DiskSection'), 'Disk').flatMap((disk) => {
     const reference = attribute(disk, 'fileRef');
-    // A disk without a file is an empty one that the hypervisor would create.
+    // A disk without a file is an empty disk that the hypervisor would create.
     if (reference === undefined) return [];
     const file = files.get(reference);
     if (file === undefined) throw refuse(format, 'a disk names a file that is not listed');

@@ -1,4 +1,4 @@
-/** A raw disk has no header, but what it holds often states how long it must be. */
+/** A raw disk has no header, but its content often states how long the disk must be. */
 import { Failure } from '#common';
 import { descriptorAt, isoMagic } from './iso.ts';
 

@@ -16,7 +16,7 @@ export interface TarHeader {
   readonly bytes: number;
 }
 
-/** The pax headers of one member and of all, and GNU's long name. */
+/** The pax headers for one member and for all members, and GNU's long name. */
 export const isExtension = (type: string): boolean => ['x', 'g', 'L'].includes(type);
 
 export const paddedBytes = (bytes: number): number => Math.ceil(bytes / tarBlock) * tarBlock;

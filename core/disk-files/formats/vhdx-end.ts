@@ -1,4 +1,7 @@
-/** Finds the truncations of a VHDX. QEMU overlooks some, and lists no extents for this format. */
+/**
+ * Finds the truncations of a VHDX. QEMU overlooks some truncations, and lists no extents for this
+ * format.
+ */
 import type { FileHandle } from 'node:fs/promises';
 import { fileParameters, guid, metadataRegion, regionTableAt, tableBytes } from './vhdx.ts';
 

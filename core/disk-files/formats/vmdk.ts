@@ -1,6 +1,6 @@
 /**
  * VMware's single-file VMDK: `monolithicSparse` and `streamOptimized`. Every extent must be this
- * file's own sparse one, because a tool would open any other file that the descriptor lists.
+ * file's own sparse extent, because a tool would open any other file that the descriptor lists.
  */
 import type { Checker } from './checker.ts';
 import {

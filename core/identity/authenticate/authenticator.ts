@@ -2,7 +2,8 @@
  * Authenticates a login and issues a token.
  *
  * 1. Every method of the request must succeed, all for the same user.
- * 2. With those of an auth receipt, they must satisfy an MFA rule; otherwise a receipt is issued.
+ * 2. Together with the methods of an auth receipt, the methods must satisfy an MFA rule; otherwise
+ *    a receipt is issued.
  * 3. The user must have a role in the requested scope, or be the trustee of the trust.
  *
  * Every rejection is the same 401 and takes equally long, so it does not reveal what exists.
@@ -76,7 +77,7 @@ export interface PartialLogIn {
 export interface AuthResult {
   readonly userId: string;
   readonly methods: readonly string[];
-  /** The user's cutoff at the time of the proof; by default the current one. */
+  /** The user's cutoff at the time of the proof; by default the current cutoff. */
   readonly cutoffUs?: number | undefined;
   readonly parent?: TokenInfo;
   readonly applicationCredential?: { readonly id: string; readonly projectId: string };
@@ -166,7 +167,7 @@ export class Authenticator {
     return issued;
   }
 
-  /** The user's own rules, and then those of the settings. */
+  /** The user's own rules, and then the rules of the settings. */
   private async factorsStillNeeded(user: UserRow, methods: readonly string[]) {
     const isOwnLogIn = methods.some((method) => ownMethods.includes(method));
     // The provider of a single sign-on has its own rules.
@@ -178,7 +179,7 @@ export class Authenticator {
     throw identityFailure('second-factor-missing', { user: user.name });
   }
 
-  /** For a change of the own second factor. Returns the user's ID. */
+  /** Authenticates a user who changes their own second factor. Returns the user's ID. */
   async proveOwner(
     { password, ...reference }: Reference & { readonly password: string },
     passcode?: string,
@@ -382,7 +383,7 @@ export class Authenticator {
 
 const refused = () => identityFailure('unauthorized');
 
-/** A delegated or restricted token must not be exchanged for a stronger one. */
+/** A delegated or restricted token must not be exchanged for a stronger token. */
 function refuseExchange(info: TokenInfo, requested: RequestedScope): void {
   if (info.trust !== undefined)
     throw forbiddenAction(

@@ -1,6 +1,7 @@
 /**
  * Limits the guessing of passcodes, whether or not lockout is on: six digits would fall within an
- * hour. After five wrong passcodes in a row, each further one doubles a pause of up to an hour.
+ * hour. After five wrong passcodes in a row, each further wrong passcode doubles a pause of up to
+ * an hour.
  */
 import type { Clock } from '#common';
 

@@ -31,7 +31,7 @@ export class PasswordAuthenticator {
     this.directories = directories;
   }
 
-  /** After a region join a name may refer to two users; the password selects one. */
+  /** After a region join a name may refer to two users; the password selects the user. */
   async proveLogIn(reference: Reference, password: string): Promise<ProvenUser> {
     const { db, formerNames, passwords } = this.core;
     const formerReference = formerNames.resolve('user', reference);

@@ -1,5 +1,6 @@
 /**
- * Auth receipts for partial MFA logins, encrypted so that only this cloud can read or issue one.
+ * Auth receipts for partial MFA logins, encrypted so that only this cloud can read or issue a
+ * receipt.
  */
 import { isFailure } from '#common';
 import type { IdentityCore } from '../core.ts';

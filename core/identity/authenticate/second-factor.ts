@@ -72,7 +72,7 @@ export class SecondFactors {
     });
   }
 
-  /** True if the text was an unused recovery code of the user. It is then used up. */
+  /** True if the text was an unused recovery code of the user. The code is then used up. */
   async spendRecoveryCode(userId: string, text: string): Promise<boolean> {
     const { core } = this;
     const digest = digestOf(text.toUpperCase().replace(/[\s-]/g, ''));
@@ -109,7 +109,7 @@ export class SecondFactors {
     return (await assignmentsOfUser(facts, userId)).some(({ role_id }) => role_id === admin?.id);
   }
 
-  /** A caller with only the password must not replace a factor, or rules that demand one. */
+  /** A caller with only the password must not replace a factor, or rules that demand a factor. */
   private async unenrolled(db: Tx | IdentityCore['db'], userId: string): Promise<UserRow> {
     const user = await users.get(db, userId);
     if (factorRulesOf(user).length > 0 || (await this.isEnrolled(userId, db)))
@@ -132,7 +132,7 @@ async function setRules(transaction: Tx, user: UserRow, given: string[][] | unde
   await writeUser(transaction, { ...user, options });
 }
 
-/** Writing the name puts the user into the change log, from which the revocation log learns. */
+/** Writing the name puts the user into the change log, which the revocation log reads. */
 async function writeUser(transaction: Tx, { id, name, options }: UserRow) {
   await updateRows(transaction, 'identity_user', { id }, { name, options });
 }
@@ -154,7 +154,10 @@ export async function findEnrolment(
   return all.filter(({ type }) => factorTypes.includes(type));
 }
 
-/** Puts back what `findEnrolment` has returned. False if the user has just that. */
+/**
+ * Puts back what `findEnrolment` has returned. False if the user already has exactly that
+ * enrolment.
+ */
 export async function reinstateEnrolment(
   transaction: Tx,
   user: UserRow,

@@ -52,7 +52,8 @@ export class CopiedIdentity implements Facts {
 
   apply(entries: readonly FactEntry[]): void {
     for (const [kind, key, rows] of entries) {
-      // Revocations are deleted only after their tokens expire, so they stay until a reload.
+      // Revocations are deleted only after their tokens expire, so revocations stay in memory until
+      // a reload.
       if (kind === 'revocation') {
         for (const row of rows) this.revocations.remember(row as Fact<'revocation'>);
         continue;
@@ -91,7 +92,7 @@ export class CopiedIdentity implements Facts {
     return this.contexts.resolve(queryOfParent(parent));
   }
 
-  /** By the present name, or the one before a join of regions. */
+  /** Finds the user by the present name, or by the name before a join of regions. */
   async findUserIn(projectId: string, name: string): Promise<Context | undefined> {
     for (const { id } of await this.findNamed('user', name)) {
       const context = await this.findHolder({ userId: id, projectId });
@@ -101,7 +102,7 @@ export class CopiedIdentity implements Facts {
     return undefined;
   }
 
-  /** By the present name, or the one before a join of regions, in all domains. */
+  /** Searches all domains by the present name, or by the name before a join of regions. */
   async findNamed(kind: 'user' | 'project' | 'role', name: string) {
     const all = () => [...(this.rows.get(kind)?.values() ?? [])].flat() as Fact<typeof kind>[];
     const named = this.named.getOrInsertComputed(kind, () => Map.groupBy(all(), (row) => row.name));

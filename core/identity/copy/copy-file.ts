@@ -14,7 +14,7 @@ import type { FactEntry } from '../facts/facts.ts';
 
 /**
  * A reader uses its memory for at most this long after checking the file. A write is therefore in
- * force after this long in every reader, even one that was frozen and missed the notification.
+ * force after this long in every reader, even a reader that was frozen and missed the notification.
  */
 export const leaseMs = 100;
 
@@ -76,7 +76,9 @@ export function encodeRecords(
   return Buffer.concat(parts);
 }
 
-/** Reads from `from` to the header's end. Later entries replace earlier ones with their key. */
+/**
+ * Reads from `from` to the header's end. Later entries replace earlier entries with the same key.
+ */
 export async function readEntries(
   file: DiskFile,
   header: CopyHeader,

@@ -105,7 +105,7 @@ export class CopyReader {
     await this.load();
   }
 
-  /** Returns false unless the file is the loaded one with appended records. */
+  /** Returns false unless the file is the loaded file with appended records. */
   private async readTail(loaded: Loaded): Promise<boolean> {
     const { file, sealingKey, header: known } = loaded;
     try {

@@ -23,7 +23,7 @@ export type ObjectIdentity = Pick<
 >;
 
 export interface FollowerOptions extends CopyReaderOptions {
-  /** Its calls may fail or hang. */
+  /** Calls to the source may fail or hang. */
   readonly source: IdentitySource;
   /** Other API nodes share the database, so an unknown key or token may be newer than the copy. */
   readonly isShared: boolean;
@@ -34,7 +34,7 @@ export interface FollowerOptions extends CopyReaderOptions {
 
 /** Log-ins queue for password hashes. */
 const answerMs = 20_000;
-/** On a cluster they also wait for a failover. */
+/** On a cluster logins also wait for a failover. */
 const memberAnswerMs = 50_000;
 const updateMs = 1_000;
 /** The retry interval for reading and requesting an unusable copy. */
@@ -59,7 +59,7 @@ export class IdentityFollower implements ObjectIdentity {
     return this.reader.current !== undefined && this.options.lease?.()?.isCurrent() !== false;
   }
 
-  /** Called after a change in the control plane; resolves when it is in force here. */
+  /** Called after a change in the control plane; resolves when the change is in force here. */
   async changed(): Promise<void> {
     this.forget();
     await this.copy();
@@ -105,7 +105,10 @@ export class IdentityFollower implements ObjectIdentity {
     );
   }
 
-  /** A member that is cut off from the others answers from its copy, unless that says no. */
+  /**
+   * A member that is cut off from the others answers from its copy, unless the copy says that the
+   * project is closed.
+   */
   async wasProjectOpen(id: string): Promise<boolean> {
     return (await isProjectOpen(await this.copy(), id)) || (await this.isProjectOpen(id));
   }
@@ -139,7 +142,10 @@ export class IdentityFollower implements ObjectIdentity {
     return (await this.lookUp((copy) => findFact(copy, 'credential', hash))) !== undefined;
   }
 
-  /** By its ID, or by its name in the default domain, for which it reads all projects. */
+  /**
+   * Finds a project by its ID, or by its name in the default domain, which requires reading all
+   * projects.
+   */
   findProjectId(project: string): Promise<string | undefined> {
     return this.lookUp(async (copy) => {
       for (const id of [project, ...copy.projectIds()]) {

@@ -3,7 +3,8 @@
  *
  *  1. A change commits. Triggers have logged the keys that it touched.
  *  2. The current rows of those keys are appended and synced, and then the header.
- *  3. The data plane is notified. Without a response, the publisher waits for its lease to expire.
+ *  3. The data plane is notified. Without a response, the publisher waits for the data plane's
+ *     lease to expire.
  *  4. The change is acknowledged.
  *
  * Each start compares the file with the database, to repair a crash after step 1 or a restore.
@@ -88,7 +89,7 @@ export class Publisher {
         await copy.changed();
         confirmed.abort();
       } catch (error) {
-        // It may still be running, so its lease must expire first.
+        // The data plane may still be running, so its lease must expire first.
         log.debug({ err: error }, 'the data plane did not confirm a change of identity');
       }
     };
@@ -209,7 +210,7 @@ export class Publisher {
         const expected = contentOf(entries);
         if (held.size !== expected.size) return undefined;
         for (const [key, rows] of expected) if (held.get(key) !== rows) return undefined;
-        // Its writer may have been killed before it was durable.
+        // The file's writer may have been killed before the file was durable.
         await file.sync();
         await copy.disk.syncDirectory(dirname(copy.path));
         return header;

@@ -12,7 +12,7 @@ export const factColumns = {
   project: ['id', 'name', 'domain_id', 'parent_id', 'enabled', 'is_domain'],
   user: ['id', 'name', 'domain_id', 'enabled'],
   password: ['user_id', 'created_at_us', 'expires_at_us'],
-  // Release 0.3 wrote none. Revocation records then cover a token's lifetime.
+  // Release 0.3 wrote no cutoffs. Revocation records then cover a token's lifetime.
   user_cutoff: ['user_id', 'issued_before_us'],
   membership: ['user_id', 'group_id'],
   expiring_membership: ['user_id', 'group_id', 'expires_at_us'],
@@ -45,7 +45,8 @@ export const factColumns = {
   provider: ['id', 'enabled'],
   token_key: ['kid', 'public_key'],
   revocation: ['id', 'audit_id', 'audit_chain_id', 'user_id', 'issued_before_us'],
-  // Only joined regions have these, so it needs no new version. A join logs them itself.
+  // Only joined regions have former names, so the file needs no new version. A join logs these rows
+  // itself.
   former_name: ['name', 'kind', 'id'],
 } as const;
 

@@ -3,7 +3,8 @@
  *
  * 1. The provider and the protocol must be registered, and the provider enabled.
  * 2. The token must be valid, for this cloud, of one of the provider's issuers, and name a user.
- * 3. The mapping turns its claims into a user and groups. The first login creates a shadow user.
+ * 3. The mapping turns the token's claims into a user and groups. The first login creates a shadow
+ *    user.
  *
  * Every failure gives the same 401; the log has the reason.
  */

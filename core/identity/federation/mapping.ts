@@ -70,7 +70,7 @@ function matchesOf(
   return matches;
 }
 
-// Claims are untrusted, and a long one could make a regular expression slow.
+// Claims are untrusted, and a long claim could make a regular expression slow.
 const matchedCharactersMax = 1024;
 
 function isAmong(value: string, patterns: readonly string[], part: RemoteRule): boolean {

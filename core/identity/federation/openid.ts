@@ -2,11 +2,11 @@
  * Gets a user's claims from an OpenID Connect provider.
  *
  * An API client presents an access token. A JWT of the provider is verified with its keys, and must
- * be meant for this cloud. Any other token is sent to its userinfo endpoint, which does not tell
- * whom it is meant for, so it needs the audience `*`.
+ * be meant for this cloud. Any other token is sent to the provider's userinfo endpoint, which does
+ * not tell the token's audience, so such a token needs the audience `*`.
  *
- * The dashboard has an ID token as well. `signOn` verifies that and returns a ticket, which the
- * dashboard presents in place of an access token. Both kinds of login thus pass the same route,
+ * The dashboard has an ID token as well. `signOn` verifies the ID token and returns a ticket, which
+ * the dashboard presents in place of an access token. Both kinds of login thus pass the same route,
  * with its rate limit and audit record.
  */
 import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
@@ -61,7 +61,7 @@ export class OpenIdProviders {
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly known = new LRUCache<string, Provider>({ max: 100 });
-  /** Each is used once, and never leaves this process. */
+  /** Each ticket is used once, and never leaves this process. */
   private readonly tickets = new LRUCache<string, Claims>({ max: 256 });
 
   constructor(clock: Clock, random: Random) {
@@ -83,7 +83,8 @@ export class OpenIdProviders {
       throw loginRefused(
         'The ID token was issued to another client (azp). Check clientId in single-sign-on.yaml',
       );
-    // Keycloak puts roles only into the access token. One that cannot be verified is ignored.
+    // Keycloak puts roles only into the access token. An access token that cannot be verified is
+    // ignored.
     const access = await this.verify(accessToken, { issuer, subject: String(id.sub) }).catch(
       (error: unknown) => {
         if (!isFailure(error, 'denied')) throw error;
@@ -95,7 +96,9 @@ export class OpenIdProviders {
     return ticket;
   }
 
-  /** Accepts a ticket or an access token. That must name one of its issuer's audiences. */
+  /**
+   * Accepts a ticket or an access token. An access token must name one of its issuer's audiences.
+   */
   async claimsOf(
     token: string,
     issuers: readonly string[],
@@ -210,7 +213,7 @@ export class OpenIdProviders {
     if (userinfoUrl === undefined) return undefined;
     const headers = { authorization: `Bearer ${token}` };
     const { status, body, text } = await requestFromProvider(this.clock, userinfoUrl, { headers });
-    // A signed response came over the same authenticated connection as a plain one would.
+    // A signed response came over the same authenticated connection as a plain response would.
     return status === 200 ? (body ?? unverified(text)) : undefined;
   }
 

@@ -6,7 +6,7 @@ import { type Json, objectIn } from '../json-object.ts';
 
 export interface ProviderRequest {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Makes it a POST. */
+  /** Makes the request a POST. */
   readonly form?: Readonly<Record<string, string>>;
   /** The operator has configured a URL without TLS. */
   readonly isPlainAllowed?: boolean;

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { addressOf, type Row, type RowChange } from './replicated-tables.ts';
 
-/** By partition. An empty partition has none. */
+/** By partition. An empty partition has no digest. */
 export type Digests = ReadonlyMap<number, string>;
 
 const partitionCount = 1_024;

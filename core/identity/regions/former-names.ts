@@ -4,7 +4,7 @@ import type { Db, FormerName } from '../tables.ts';
 /** The name of a cloud that has joined no other, and afterwards an alias of the local region. */
 export const regionId = 'RegionOne';
 
-/** Present from a join until the home's rows have arrived. */
+/** Present from a join until the home region's rows have arrived. */
 export const awaitingUsers: FormerName = { kind: 'region', name: '', id: '', new_name: '' };
 
 interface Named {

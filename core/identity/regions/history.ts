@@ -15,7 +15,7 @@ export type Branch = Omit<BranchRow, 'epoch'>;
 
 export interface Dot {
   readonly branch: string;
-  /** 0 for the rows that had no version when the branch began. */
+  /** The number is 0 for the rows that had no version when the branch began. */
   readonly seq: number;
   /** Who asked for the change. An operator's command has no token. */
   readonly by?: ContextQuery;
@@ -93,7 +93,7 @@ export async function forgetHistory(db: Db): Promise<void> {
   await db.deleteFrom('identity_version').execute();
 }
 
-/** The recent ones, oldest first. */
+/** The recent reports, oldest first. */
 export async function readReports({ db, clock }: ReportParts): Promise<DiscardReport[]> {
   const rows = await db
     .selectFrom('identity_branch')

@@ -143,7 +143,10 @@ export class HomeRegion {
     await unlessLate(this.core.clock, confirmMsMax, Promise.all(pushes));
   }
 
-  /** What a region has confirmed is void when it is replaced, or either region is rolled back. */
+  /**
+   * What a region has confirmed is void when that region is replaced, or either region is rolled
+   * back.
+   */
   private feedKeyOf({ id, epoch }: PeerView): string {
     return `${id} ${epoch} ${this.view.epoch}`;
   }
@@ -165,7 +168,7 @@ export class HomeRegion {
     });
   }
 
-  /** Gives a version to the rows from before the first join, and to those of release 0.3. */
+  /** Gives a version to the rows from before the first join, and to the rows of release 0.3. */
   private async numberRows(isRestored: boolean): Promise<void> {
     const { core } = this;
     const unnumbered = async (db: Tx) => {
@@ -201,7 +204,7 @@ export class HomeRegion {
     await writeBranches(db, [this.branchOf(branch, seq)]);
   }
 
-  /** Afterwards the home's history includes the region's. */
+  /** Afterwards the home's history includes the other region's history. */
   private async reconcile(theirs: RegionHistory): Promise<void> {
     const { core, view } = this;
     const atUs = core.clock.nowUs();

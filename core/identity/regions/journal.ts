@@ -58,7 +58,10 @@ export async function journalSince(
   }));
 }
 
-/** Call first in a change, so that the counters written since the last one are not part of it. */
+/**
+ * Call first in a change, so that the counters written since the last change are not part of this
+ * change.
+ */
 export async function settleJournal(db: Db): Promise<void> {
   const epoch = await storedEpoch(db);
   await db.updateTable('identity_journal').set({ epoch }).where('epoch', '>', epoch).execute();

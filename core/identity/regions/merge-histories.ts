@@ -22,7 +22,10 @@ export interface Histories {
 
 export interface MergedHistories {
   readonly merged: MergedRows;
-  /** The users whose tokens must all end, because each side has some that the other revoked. */
+  /**
+   * The users whose tokens must all end, because each side has tokens that the other side has
+   * revoked.
+   */
   readonly revokedUserIds: readonly string[];
 }
 
@@ -83,7 +86,7 @@ interface Pair<T> {
   readonly theirs: T;
 }
 
-/** The other side has seen the creation of `stored`, and has no row or another one in its place. */
+/** The other side has seen the creation of `stored`, and has no row or another row in its place. */
 function wasDeleted(side: Side, stored: StoredRow, other: StoredRow | undefined): boolean {
   const [created, replacement] = [stored.version?.created, other?.version?.created];
   const isSame = created?.branch === replacement?.branch && created?.seq === replacement?.seq;
@@ -125,7 +128,7 @@ function mergeChanges(merged: MergedRows, histories: Histories, { ours, theirs }
     isRevoked: grants.has(kind) && side.isRevoked(lastChangeOf(stored)),
   });
   const [our, their] = [stateOf(home, ours), stateOf(peer, theirs)];
-  // A credential's new secret revokes the old one.
+  // A credential's new secret revokes the old secret.
   const isTaken = takes === 'all' || (takes === 'revocations' && kind === 'credential');
   const theyWin = our.isNew ? our.isRevoked : their.isNew && !their.isRevoked && isTaken;
   const [winner, loser] = theyWin ? [their, our] : [our, their];
@@ -144,7 +147,7 @@ function mergeChanges(merged: MergedRows, histories: Histories, { ours, theirs }
     );
 }
 
-/** The columns in which the losing row gives less access than the winning one. */
+/** The columns in which the losing row gives less access than the winning row. */
 function restrictionsOf({ kind, row }: StoredRow, winner: StoredRow): Row {
   if (kind === 'credential' && row.type === suspendedKeyType && winner.row.type === 'ec2')
     return { type: suspendedKeyType };

@@ -21,7 +21,7 @@ export interface JoiningRegion {
   readonly region: string;
   readonly id: string;
   readonly rows: readonly RowChange[];
-  /** When it was removed, if it was joined before. */
+  /** When the region was removed, if it was joined before. */
   readonly leftAtUs: number | undefined;
 }
 

@@ -3,7 +3,7 @@ import { type Fact, type FactKind, type Facts, factColumns } from '../facts/fact
 import type { DiscardedChange } from './history.ts';
 import { addressOf, type Kind, type Row, type RowChange } from './replicated-tables.ts';
 
-/** A row that exists. The home gives it a new version if it has none. */
+/** A row that exists. The home gives the row a new version if the row has no version. */
 export type StoredRow = RowChange & { readonly row: Row };
 
 export interface Discard extends Pick<DiscardedChange, 'change' | 'reason'> {
@@ -75,7 +75,7 @@ export class MergedRows {
     this.discards.push({ stored, change, reason });
   }
 
-  /** Of two rows with one unique value, the home's gets another name, or is dropped. */
+  /** Of two rows with one unique value, the home's row gets another name, or is dropped. */
   resolveDuplicates(home: ReadonlyMap<string, StoredRow>): void {
     const groups = Map.groupBy(this.rows.values(), (stored) => {
       const values = uniqueColumns[stored.kind]?.map((column) => stored.row[column]);

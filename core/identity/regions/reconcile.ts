@@ -1,10 +1,10 @@
 /**
- * Plans what the home does with a region that has changes which it lacks (DESIGN.md).
+ * Plans what the home does with a region that has changes which the home lacks (DESIGN.md).
  *
  *  1. The branches tell why: the home was rolled back or restored, or the region is a former home.
  *  2. The rows are merged. Revocations of both sides survive, except after a restore.
  *  3. Whoever has lost access by the merge was not entitled to the changes that they made since the
- *     histories diverged. Step 2 is repeated without those, until nobody else loses access.
+ *     histories diverged. Step 2 is repeated without those changes, until nobody else loses access.
  */
 import type { Facts } from '../facts/facts.ts';
 import { type ContextQuery, resolveContext } from '../rules/context.ts';
@@ -28,7 +28,7 @@ export interface RegionHistory {
 
 export interface Reconciliation {
   readonly takes: Histories['takes'];
-  /** For the home's rows. Those with a version keep it. */
+  /** The changes to the home's rows. Rows with a version keep it. */
   readonly changes: readonly RowChange[];
   readonly revokedUserIds: readonly string[];
   readonly discarded: readonly DiscardedChange[];
@@ -39,7 +39,7 @@ interface JudgedSide extends Side {
   readonly revoked: Set<string>;
 }
 
-/** No operator has made these, or would make them again. */
+/** No operator has created rows of these kinds, or would create them again. */
 const unlisted: readonly Kind[] = ['token_key', 'user_cutoff', 'expiring_membership'];
 
 export async function planReconciliation(
@@ -52,7 +52,7 @@ export async function planReconciliation(
   const unseen = ourVector.unseenOf(theirs.branches);
   const forgotten = new Set(unseen.filter(({ region }) => region === ours.id).map(({ id }) => id));
   const takes = whatIsTaken(ours, theirs, unseen);
-  // A home that went back to before its rows had versions has numbered them a second time.
+  // A home that was rolled back to before its rows had versions has numbered them a second time.
   const home = sideOf(ours, (dot) => theirVector.covers(dot) || (forgotten.size > 0 && !dot.seq));
   const peer = sideOf(theirs, (dot) => ourVector.covers(dot));
   for (;;) {
@@ -93,7 +93,7 @@ function whatIsTaken(
 function sideOf({ rows }: RegionHistory, isSeenByOther: (dot: Dot) => boolean): JudgedSide {
   const revoked = new Set<string>();
   const isNew = (dot: Dot | undefined) => dot === undefined || !isSeenByOther(dot);
-  // Logouts have no versions. A replica sends those that the home lacks by itself.
+  // Logouts have no versions. A replica sends the logouts that the home lacks by itself.
   const stored = rows.filter((one): one is StoredRow => !!one.row && one.kind !== 'revocation');
   return {
     rows: new Map(stored.map((one) => [addressOf(one), one])),

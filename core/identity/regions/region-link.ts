@@ -43,13 +43,13 @@ export interface Update {
   /** The epoch that the changes build on. Otherwise they replace the partitions of `repair`. */
   readonly from?: number;
   readonly changes?: Buffer;
-  /** Those that the replica lacks. */
+  /** The branches that the replica lacks. */
   readonly branches?: readonly Branch[];
   readonly repair?: {
     readonly partitions: readonly number[];
     /** The digest of all the home's rows. */
     readonly root: string;
-    /** That of the summary. */
+    /** The `basis` of the replica's summary. */
     readonly basis: number;
   };
 }
@@ -76,17 +76,20 @@ export interface Verified {
 }
 
 export interface IdentityPeer {
-  // From the home to a replica.
+  // The home makes this call to a replica.
   receive(update: Update): Promise<Receipt>;
   summarize(): Promise<Summary>;
   history(): Promise<{ readonly rows: Buffer; readonly branches: readonly Branch[] }>;
 
-  /** From a replica to the home, which first updates it. False on a conflict after `base`. */
+  /**
+   * A replica makes this call to the home, which first updates the replica. False on a conflict
+   * after `base`.
+   */
   propose(
     base: Position | undefined,
     changes: Buffer,
     caller?: AuthorizationSnapshot,
   ): Promise<boolean>;
-  /** From a replica to the home, which compares its rows with each of these regions. */
+  /** A replica makes this call to the home, which compares its rows with each of these regions. */
   verify(regions: readonly string[]): Promise<Verified>;
 }

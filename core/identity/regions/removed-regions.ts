@@ -16,7 +16,7 @@ export interface RemovalPlan {
   readonly pending: RegionView['removedRegions'];
   /** The keys with which a removed region could sign. */
   readonly exposed: readonly TokenKeyRow[];
-  /** False until a shared key lists the removals, as those of release 0.3 do not. */
+  /** False until a shared key lists the removals, which the keys of release 0.3 do not. */
   readonly isTracked: boolean;
 }
 

@@ -3,7 +3,8 @@
  * the rows of the journal. Otherwise, and once an hour, the two compare all rows:
  *
  *  1. The replica sends its branches, and the digest of each partition.
- *  2. If it has changes that the home lacks, the home fetches its rows and reconciles them.
+ *  2. If the replica has changes that the home lacks, the home fetches the replica's rows and
+ *     reconciles them.
  *  3. The home sends the partitions that differ, and the digest that all rows must then have.
  */
 import { Failure, isFailure, messageOf } from '#common';
@@ -28,7 +29,10 @@ export interface FeedParts {
 
 const urgentBytesMax = 64 * 1024;
 const compareEveryMs = 3_600_000;
-/** A comparison reads all rows, so one that fails for a lasting reason is not repeated at once. */
+/**
+ * A comparison reads all rows, so a comparison that fails for a lasting reason is not repeated at
+ * once.
+ */
 const retryMs = 10_000;
 
 export class ReplicaFeed {

@@ -120,8 +120,8 @@ export class Replica {
   }
 
   /**
-   * Invariant: rows are replaced only if the home has seen all their changes. It has reconciled
-   * those of the summary, and `basis` shows that there are no others.
+   * Invariant: rows are replaced only if the home has seen all their changes. The home has
+   * reconciled the changes of the summary, and `basis` shows that there are no others.
    */
   private async replaceRows({ to, changes, branches, repair }: Update): Promise<Receipt> {
     const { clock } = this.core;

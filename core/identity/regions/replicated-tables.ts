@@ -31,7 +31,7 @@ interface ReplicatedTable {
   readonly parents?: readonly string[];
   /** Encrypted with each region's own key; stored as plain text if there is no purpose. */
   readonly sealed?: { readonly column: string; purpose(row: Row): string | undefined };
-  /** Changes are validated against the whole table, so any two concurrent ones conflict. */
+  /** Changes are validated against the whole table, so any two concurrent changes conflict. */
   readonly isValidatedWhole?: true;
 }
 

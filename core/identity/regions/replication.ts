@@ -2,13 +2,13 @@
  * One identity in several regions (decision 70). Every region has all rows and answers all reads
  * and logins itself.
  *
- * A change at the home is committed there and sent to the others. A change elsewhere takes these
- * steps:
+ * A change at the home is committed there and sent to the other regions. A change elsewhere takes
+ * these steps:
  *
- *  1. It runs on the local rows and is rolled back. The journal tells which rows it wrote.
+ *  1. The change runs on the local rows and is rolled back. The journal tells which rows it wrote.
  *  2. The home commits those rows, unless one of them has changed meanwhile; then step 1 is
  *     repeated.
- *  3. The home sends them to all regions, and answers.
+ *  3. The home sends the rows to all regions, and answers.
  *
  * `replica-feed.ts` describes how rows are compared, and `reconcile.ts` what happens when the home
  * lacks changes that another region has.
@@ -119,7 +119,7 @@ export class IdentityReplication {
   private home: HomeRegion | undefined;
   private published: readonly CatalogEntry[] | undefined;
   private joiningUntilMs = 0;
-  /** Until this region has acted on the restore as the home, or has followed another. */
+  /** True until this region has acted on the restore as the home, or has followed another home. */
   private isRestored: boolean;
   /** The home and epochs under which the replica last had an update. */
   private followed = '';
@@ -190,7 +190,10 @@ export class IdentityReplication {
     });
   }
 
-  /** Makes this region's rows equal to those of another. The home does that for both. */
+  /**
+   * Makes this region's rows equal to the rows of another region. The home runs the comparison for
+   * both regions.
+   */
   async compare(region: string): Promise<Verified> {
     const { self, home } = await this.link.view(true);
     const regions = [self, region].filter((name) => name !== home);

@@ -64,7 +64,7 @@ export class RowStore {
     return withVersions(rows, versions);
   }
 
-  /** Stores the versions that the changes have, and forgets those of deleted rows. */
+  /** Stores the versions that the changes have, and forgets the versions of deleted rows. */
   async writeVersions(changes: readonly RowChange[]): Promise<void> {
     const written = changes.flatMap(({ kind, key, row, version }) =>
       row === null || version === undefined
@@ -113,7 +113,7 @@ export class RowStore {
   }
 
   private async release(kind: Kind, row: Row): Promise<void> {
-    // Its unique columns are foreign keys, and nothing refers to it.
+    // A limit's unique columns are foreign keys, and no row refers to a limit.
     if (kind === 'limit') return this.delete(kind, row);
     const { unique } = replicatedTables[kind];
     if (unique === undefined) return;

@@ -42,7 +42,7 @@ export interface Collection<
   /** Without links, which are added here. */
   readonly view: (row: R) => View;
   readonly enrich?: (views: readonly View[], request: Request) => Promise<readonly View[]>;
-  /** The policy target; `row` is undefined if it does not exist. */
+  /** The policy target; `row` is undefined if the resource does not exist. */
   readonly target?: (row: R | undefined, request: Request) => PolicyTarget | Promise<PolicyTarget>;
   readonly createTarget?: (
     input: Static<C>,

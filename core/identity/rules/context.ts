@@ -35,7 +35,9 @@ export interface Context {
   readonly user: UserRef;
   readonly scope: ScopeInfo;
   readonly roles: readonly RoleRef[];
-  /** Names that another user or project had in this region before it joined others. */
+  /**
+   * Names that another user or project had in this region before the region joined other regions.
+   */
   readonly ambiguousNames?: readonly ('user' | 'project')[];
   /** The user's name in this region until a join renamed it. */
   readonly formerUserName?: string;
@@ -162,7 +164,7 @@ interface Narrowing {
   readonly nowUs: number;
 }
 
-/** A trust is valid while both users are, and the trustor holds all of its roles. */
+/** A trust is valid while both users are valid, and the trustor holds all of its roles. */
 async function narrowToTrust(
   facts: Facts,
   context: Context,

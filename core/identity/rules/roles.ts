@@ -15,7 +15,7 @@ export type RoleTarget =
 export interface EffectiveRoleOptions {
   readonly groupIds?: readonly string[];
   readonly nowUs?: number;
-  /** Includes domain-specific roles, which only imply others and appear in no token. */
+  /** Includes domain-specific roles, which only imply other roles and appear in no token. */
   readonly withDomainRoles?: boolean;
 }
 
@@ -85,7 +85,9 @@ function applies(
   );
 }
 
-/** The transitive closure. Domain-specific roles only imply others; no token carries one. */
+/**
+ * The transitive closure. Domain-specific roles only imply other roles, and no token carries them.
+ */
 export async function expandImplied(
   facts: Facts,
   roleIds: readonly string[],

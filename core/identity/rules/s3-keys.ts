@@ -69,7 +69,10 @@ export function recordOfKey(
   };
 }
 
-/** A suspension without the holder's mark, as after a merge of regions, is an administrator's. */
+/**
+ * A suspension without the holder's mark, as after a merge of regions, is an administrator's
+ * suspension.
+ */
 export function suspenderOf(row: {
   readonly type: string;
   readonly extra?: string;

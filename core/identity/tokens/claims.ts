@@ -13,7 +13,7 @@ export type TokenScope =
 
 /** What a login was based on, so that a revocation ends it whenever and wherever it was issued. */
 export interface CredentialVersion {
-  /** The cutoff of the user who logged in, as its issuer knew it; 0 if there was none. */
+  /** The cutoff of the user who logged in, as the token's issuer knew it; 0 if there was none. */
   readonly cutoffUs?: number;
   /** The SHA-256 of the S3 access key whose signature was the proof. */
   readonly accessKeyHash?: string;
@@ -88,7 +88,7 @@ export async function verifyToken(
   }
 }
 
-/** Undefined for claims of a later release that this one cannot enforce. */
+/** Undefined for claims of a later release that this release cannot enforce. */
 function readClaims(payload: Record<string, unknown> | undefined): TokenClaims | undefined {
   // The second issuer marks tokens with claims that older releases must not ignore.
   if (payload === undefined || (payload.iss !== 'pileus' && payload.iss !== 'pileus2'))

@@ -51,8 +51,9 @@ export class SignedTokens {
     if (claims === undefined) return undefined;
     const endUs = claims.expiresAtUs + graceS * 1e6;
     if (endUs <= clock.latestUs() || revocations.covers(claims)) return undefined;
-    // Issued while the clock was ahead, it would outlive its lifetime and escape later cutoffs.
-    // A cutoff in the future gets no tolerance, because the next one is only slightly later.
+    // A token that was issued while the clock was ahead would outlive its lifetime and escape later
+    // cutoffs. A cutoff in the future gets no tolerance, because the next cutoff is only slightly
+    // later.
     const { issuedAtUs, userId } = claims;
     if (isInFuture(clock, issuedAtUs) && issuedAtUs > revocations.issueTimeUs(userId, clock))
       return undefined;

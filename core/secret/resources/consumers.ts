@@ -1,4 +1,7 @@
-/** Consumers of secrets (since 1.1) and containers, registered to show that these are in use. */
+/**
+ * Consumers of secrets (since 1.1) and containers, registered to show that a secret or container is
+ * in use.
+ */
 import Type from 'typebox';
 import type { ApiReply, PolicyTarget, Route, VersionRange } from '#core/api';
 import { deleteRows, insertRows } from '#core/state';

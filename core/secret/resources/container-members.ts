@@ -1,4 +1,6 @@
-/** The secrets of containers: the names that each type allows, and changes to generic ones. */
+/**
+ * The secrets of containers: the names that each type allows, and changes to generic containers.
+ */
 import type { Static } from 'typebox';
 import Type from 'typebox';
 import type { Route } from '#core/api';
@@ -10,7 +12,7 @@ import { containerOf, containerTarget, findSecret, idOfRef, membersOf } from '..
 import { refOf } from '../views.ts';
 
 export interface ContainerMember {
-  /** Empty if it has no name. */
+  /** Empty if the secret has no name. */
   readonly name: string;
   readonly secretId: string;
 }

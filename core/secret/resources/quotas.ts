@@ -74,7 +74,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-/** A project's overrides, with null for a default. Undefined if it has none. */
+/** A project's overrides, with null for a default. Undefined if the project has no overrides. */
 async function quotasOf(core: SecretCore, projectId: string) {
   const limits = (await core.quotas.listLimits(quotaService)).get(projectId);
   if (limits === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Secret stores. The only one is the cloud's key store, which a project may set as preferred. */
+/** Secret stores. The only store is the cloud's key store, which a project may set as preferred. */
 import type { ApiReply, Route } from '#core/api';
 import { findRow } from '#core/state';
 import { parameter, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
@@ -58,7 +58,7 @@ export function secretStoreRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-/** Creates the store at the first start. Concurrent controllers end up with the same one. */
+/** Creates the store at the first start. Concurrent controllers end up with the same store. */
 export async function ensureStore(core: SecretCore): Promise<void> {
   await core.db
     .insertInto('secret_store')

@@ -12,7 +12,7 @@ import { makeAsymmetric } from './make-keys.ts';
 
 const input = Type.Object({ orderId: Type.String() });
 
-/** `resources/orders.ts` has validated it. */
+/** `resources/orders.ts` has validated these fields. */
 interface Meta {
   readonly name?: string | null;
   readonly algorithm: string;

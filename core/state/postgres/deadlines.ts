@@ -9,7 +9,7 @@ export const silenceLimitMs = (timeoutMs: number): number => timeoutMs + marginM
 /**
  * Makes the server end the sessions of a dead control plane, which releases their locks. This is a
  * statement because PgBouncer rejects these as startup parameters. It skips parameters that an
- * older server does not have, and those that `state.url` sets.
+ * older server does not have, and parameters that `state.url` sets.
  */
 export function sessionLimitsSql(timeoutMs: number): string {
   const limits = Object.entries({

@@ -1,10 +1,10 @@
 /**
  * The engine for PostgreSQL and compatible databases.
  *
- * Transactions are serializable, as in SQLite, and are retried after a conflict. Those that are
- * likely to conflict name a lock: they queue within this process, and hold a session advisory lock
- * against other processes. The lock is taken before the transaction begins, because waiting inside
- * it would fix its snapshot too early.
+ * Transactions are serializable, as in SQLite, and are retried after a conflict. Transactions that
+ * are likely to conflict name a lock: they queue within this process, and hold a session advisory
+ * lock against other processes. The lock is taken before the transaction begins, because waiting
+ * inside the transaction would fix its snapshot too early.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Kysely, PostgresDialect, sql, type Transaction } from 'kysely';
@@ -25,7 +25,7 @@ export interface PostgresOptions {
   readonly strict?: boolean;
 }
 
-/** Set while a connection is held. Waiting for a second one could deadlock the pool. */
+/** Set while a connection is held. Waiting for a second connection could deadlock the pool. */
 const within = new AsyncLocalStorage<{ isOpen: boolean }>();
 
 export class PostgresEngine implements Engine {

@@ -16,7 +16,7 @@ export interface PoolOptions {
   readonly url: string;
   readonly connectionsMax: number;
   readonly waitingMax: number;
-  /** For a statement, and for a transaction between two of them. */
+  /** The limit for a statement, and for a transaction's pause between two statements. */
   readonly timeoutMs: number;
   readonly log: Logger;
   /** Called before a connection is taken; may throw. */
@@ -167,7 +167,9 @@ export class ConnectionPool implements PostgresPool {
     }
   }
 
-  /** Only statements with parameters are prepared: the others are transaction control or DDL. */
+  /**
+   * Only statements with parameters are prepared: other statements are transaction control or DDL.
+   */
   private statementName(sql: string): string | undefined {
     if (!sql.includes('$1')) return undefined;
     const names = this.statementNames;

@@ -22,14 +22,14 @@ export interface LoggedStatement {
 /** Runs the work while no transaction is open. */
 export type Exclusively = <T>(work: () => Promise<T>) => Promise<T>;
 
-/** One transaction at a time uses it. */
+/** One transaction at a time uses the commit log. */
 export interface CommitLog {
   /** Called when the file is opened. */
   bind?(exclusively: Exclusively): void;
   /** Undefined if the transaction commits without the log. */
   nextPosition(): string | undefined;
   append(position: string, statements: readonly LoggedStatement[]): Promise<void>;
-  /** An entry for which this is not called is superseded by the next one. */
+  /** An entry for which this is not called is superseded by the next entry. */
   committed(position: string): void;
 }
 

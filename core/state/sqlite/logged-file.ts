@@ -53,7 +53,7 @@ export async function checkLoggedFile(file: LoggedFile): Promise<string> {
   return String(position);
 }
 
-/** A shorter rest of a value could be zero by chance. */
+/** A shorter remainder of a value could be zero by chance. */
 const lastPagesOfValues =
   "select pgoffset, pgsize from dbstat where pagetype = 'overflow' and unused > 0 and payload >= 8";
 

@@ -37,7 +37,8 @@ class Connection {
     if (request.sql === 'rollback' && !this.database.isTransaction)
       return { rows: [], changes: undefined };
     const statement = this.prepare(request.sql);
-    // A statement with result columns returns rows. Any other returns its count of changes.
+    // A statement with result columns returns rows. Any other statement returns its count of
+    // changes.
     if (statement.columns().length > 0)
       return { rows: rowsOf(statement, request), changes: undefined };
     const outcome = statement.run(...request.parameters);
@@ -67,7 +68,7 @@ class Connection {
 
 /**
  * Times in the far future exceed a safe integer, and `node:sqlite` reads them only as bigints.
- * Those are slower, so only statements that cannot be repeated use them on the first attempt.
+ * Bigints are slower, so only statements that cannot be repeated use them on the first attempt.
  */
 function rowsOf(statement: StatementSync, { sql, parameters }: StatementRequest): SqlRow[] {
   if (/^(select|pragma) /i.test(sql)) {

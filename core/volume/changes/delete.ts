@@ -16,7 +16,7 @@ import { refuseWhileCloning } from './readiness.ts';
 
 export interface DeleteOptions {
   readonly cascade: boolean;
-  /** An administrator's. It ignores clients, attachments and the status. */
+  /** Only for administrators. A forced deletion ignores clients, attachments and the status. */
   readonly force: boolean;
   /** The volume can be restored for `restorableMs`. */
   readonly isRestorable?: boolean;
@@ -43,7 +43,7 @@ export async function requestDelete(
   const keepMs = how.retiredMs ?? (how.isRestorable === true ? core.settings.restorableMs : 0);
   const generation = keepMs > 0 ? (await core.engine.holding(id)).generation : undefined;
   if (!how.force) await refuseClients(core, id, 'deleted');
-  // A deferred deletion would find them only when its requester has gone.
+  // A deferred deletion would find the snapshots only when its requester has gone.
   if (keepMs > 0) await refuseOtherSnapshots(core, { volumeId: id, cascade: how.cascade });
   const { operationId, earlier } = await core.changeOf(projectId, async (transaction) => {
     const { row, operationId: earlier } = await releaseDiscarded(

@@ -1,4 +1,4 @@
-/** The rules for taking and deleting snapshots, for every entrance and for schedules. */
+/** The rules for taking and deleting snapshots, for every API and command, and for schedules. */
 import { findRows } from '#core/state';
 import { callerOf } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
@@ -41,7 +41,7 @@ export async function takeSnapshots(
     await refuseChanging(transaction, volume);
     rows.push(await writeSnapshot(core, transaction, by, volume, fields));
   }
-  // The engine accepts fewer names than the API, and needs them only for a recovery.
+  // The engine accepts fewer names than the API, and needs the names only for a recovery.
   const named = (isOperator(by) || fields.scheduled === 1) && { name: fields.name ?? '' };
   const operationId = await beginSnapshots(core, transaction, by, { rows, ...named, ...when });
   return { rows, operationId };

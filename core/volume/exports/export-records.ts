@@ -41,8 +41,9 @@ export async function replaceRecord(core: VolumeCore, row: Row, next: Credential
 }
 
 /**
- * The secret goes to the caller's present login, if the caller's user holds it or it has just been
- * replaced. So a user can move an export to a new application credential. The project's stays.
+ * The secret goes to the caller's present login, if the caller's user holds the secret or the
+ * secret has just been replaced. So a user can move an export to a new application credential. A
+ * secret that the project holds stays with the project.
  */
 export async function claimSecret(
   core: VolumeCore,

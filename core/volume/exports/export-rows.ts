@@ -8,7 +8,7 @@ import type { AttachmentRow, ExportProtocol, VolumeRow } from '../tables.ts';
 export interface ExportSpec {
   /** Unique in the volume. The default is the attachment's ID. */
   readonly name?: string | undefined;
-  /** The default is NBD, with TLS if the cloud has it. An existing export keeps its own. */
+  /** The default is NBD, with TLS if the cloud has it. An existing export keeps its protocol. */
   readonly protocol?: ExportProtocol | undefined;
   readonly mode: 'rw' | 'ro';
   /** The ID of a snapshot to serve in place of the volume. The mode must be `ro`. */
@@ -33,7 +33,7 @@ export const exportNamePattern = '^[0-9a-zA-Z_-]{1,64}$';
 
 const protocols: readonly ExportProtocol[] = ['nbd', 'nbd-tls', 'iscsi'];
 
-/** The protocol that a request's options select. Undefined leaves it to the cloud. */
+/** The protocol that a request's options select. Undefined leaves the choice to the cloud. */
 export const protocolFor = (isIscsi: boolean, tls: boolean | undefined): ExportSpec['protocol'] =>
   isIscsi ? 'iscsi' : tls === undefined ? undefined : tls ? 'nbd-tls' : 'nbd';
 
@@ -75,7 +75,7 @@ export function exportRow(
     volume_id: volume.id,
     project_id: volume.project_id,
     server_id: null,
-    // Cinder's clients print these two as "attached to HOST on DEVICE".
+    // Cinder's clients print these two fields as "attached to HOST on DEVICE".
     host: 'export',
     mountpoint: name,
     mode,

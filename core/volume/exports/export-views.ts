@@ -11,12 +11,12 @@ import { warningOf } from './listeners.ts';
 import { iscsiSnippets, nbdSnippets, type Snippets } from './snippets.ts';
 
 export interface VolumeExport {
-  /** Also its ID in the attachments API. */
+  /** Also the export's ID in the attachments API. */
   readonly id: string;
-  /** What `pileus volume attachments` and `detach` call it. */
+  /** What `pileus volume attachments` and `detach` call the export. */
   readonly name: string;
   readonly volume_id: string;
-  /** The snapshot that it serves in place of the volume. */
+  /** The snapshot that the export serves in place of the volume. */
   readonly snapshot_id?: string;
   readonly protocol: 'nbd' | 'iscsi';
   /** The client must use TLS. */
@@ -48,7 +48,7 @@ export interface NbdConnection {
   /** Hexadecimal, as in a `keys.psk` file. */
   readonly psk_key: string;
   readonly uri: string;
-  /** In a cluster without a shared address: all gateways that serve it, as `HOST:PORT`. */
+  /** In a cluster without a shared address: all gateways that serve the export, as `HOST:PORT`. */
   readonly addresses?: readonly string[];
 }
 

@@ -4,8 +4,8 @@ import type { ExportProtocol } from '../tables.ts';
 
 export interface ExportListeners {
   /**
-   * `loopback`: only there. `unnamed`: on all interfaces, without a public name. `member`: the
-   * printed address is that of one member of a cluster.
+   * `loopback`: only on the loopback interface. `unnamed`: on all interfaces, without a public
+   * name. `member`: the printed address is that of one member of a cluster.
    */
   readonly reach: 'loopback' | 'unnamed' | 'member' | 'public';
   /** Unless the cluster has one address for all: each member's gateway, as `HOST:PORT`. */

@@ -1,7 +1,10 @@
 /** What a host that Pileus does not manage pastes to use an export. These functions are pure. */
 import { hash } from 'node:crypto';
 
-/** Only those that apply to the export are present. All but the CA's contain a secret. */
+/**
+ * Only the snippets that apply to the export are present. All but the CA's snippet contain a
+ * secret.
+ */
 export interface Snippets {
   /** Shell commands that `libvirt` and `libvirt_commandline` need first. */
   readonly libvirt_setup?: string;
@@ -54,7 +57,7 @@ type Options = Readonly<Record<string, string | number | boolean | undefined>>;
 const reconnectS = 3_600;
 /** The NBD certificate of every member has this name, so it stays valid when addresses change. */
 const tlsHostname = 'localhost';
-/** libvirt's default, and the only folder for this that its AppArmor profile lets QEMU read. */
+/** libvirt's default, and the only folder for CA files that its AppArmor profile lets QEMU read. */
 const libvirtCaFolder = '/etc/pki/qemu';
 const keyFolder = 'pileus-keys';
 
@@ -165,7 +168,8 @@ function libvirtCommandLine(disk: NbdDisk): string {
     dir: libvirtCaFolder,
   };
   const source = { ...nbdOptions(disk), 'tls-hostname': disk.tls && tlsHostname };
-  // QEMU creates JSON devices last, so one in the other syntax would take a slot of libvirt's.
+  // QEMU creates JSON devices last, so a device in the other syntax would take a slot that libvirt
+  // has assigned.
   const device = JSON.stringify({ ...deviceOf(disk), werror: 'stop', rerror: 'stop' });
   return [
     "<qemu:commandline xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>",
@@ -249,6 +253,6 @@ const word = (text: string): string =>
 
 const command = (words: readonly string[]): string => words.map(word).join(' ');
 
-/** The delimiter is no line of PEM or of escaped XML. */
+/** The delimiter cannot be a line of PEM or of escaped XML. */
 const withInput = (line: string, input: string): string =>
   `${line} <<'END_OF_INPUT'\n${input.trim()}\nEND_OF_INPUT`;

@@ -1,4 +1,4 @@
-/** Which connectors get an iSCSI target, and Cinder's description of one. */
+/** Which connectors get an iSCSI target, and Cinder's description of a target. */
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { engineIdOf, isExport } from '../exports/export-rows.ts';

@@ -20,7 +20,7 @@ export async function refuseTooManyTargets(
     .where((where) =>
       where.or([
         where('volume_attachment.export_protocol', '=', 'iscsi'),
-        // Release 88e80482 recorded it only here.
+        // Release 88e80482 recorded a target only here.
         where('volume_attachment.connector_json', 'like', '%"protocol":"iscsi"%'),
       ]),
     )

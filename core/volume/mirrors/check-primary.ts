@@ -1,7 +1,8 @@
 /**
  * A secondary that hears nothing from its primary asks the other region for its end of the mirror.
- * If that region was rolled back and has an older secondary or no volume, this one takes the role
- * `demoting`: it refills the other region and makes it the primary, without becoming usable here.
+ * If that region was rolled back and has an older secondary or no volume, this secondary takes the
+ * role `demoting`: it refills the other region and makes that region the primary, without becoming
+ * usable here.
  */
 import { Failure } from '#common';
 import type { MirrorRow } from '../tables.ts';

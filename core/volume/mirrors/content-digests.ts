@@ -1,6 +1,7 @@
 /**
- * Compares a window of a primary's pin with one of its secondary. The primary sends one digest for
- * the window. Only if that differs does the secondary answer with the digests of its chunks.
+ * Compares a window of a primary's pin with the same window of its secondary. The primary sends one
+ * digest for the window. Only if that digest differs does the secondary answer with the digests of
+ * its chunks.
  */
 import { createHash } from 'node:crypto';
 import { Failure, isFailure } from '#common';

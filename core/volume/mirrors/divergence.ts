@@ -18,7 +18,10 @@ import type { MirrorStore } from './mirror-store.ts';
 const lostWritesEvent = 'VOLUME_VOLUME_MIRROR_LOST_WRITES';
 const problemsMax = 10;
 
-/** For a former primary. The incoming `pin` determines the ID, so a retry creates no second one. */
+/**
+ * For a former primary. The incoming `pin` determines the ID, so a retry creates no second
+ * snapshot.
+ */
 export function keepDivergence(
   core: VolumeCore,
   volume: VolumeRow,
@@ -60,7 +63,7 @@ export async function keepLostWrites(store: MirrorStore, mirror: MirrorRow): Pro
   return complete;
 }
 
-/** Both regions report it, once each. */
+/** Both regions report the loss, once each. */
 export async function reportLostWrites(
   core: VolumeCore,
   transaction: Tx,

@@ -14,7 +14,7 @@ import type { MirrorStore } from './mirror-store.ts';
 /**
  * `primary` is what the other region still has, or `deleted` if the user has deleted the volume.
  *
- * Invariant: a complete copy is deleted only if the primary covers it or was deleted. One with
+ * Invariant: a complete copy is deleted only if the primary covers it or was deleted. A copy with
  * snapshots, servers or writes that the primary may lack stays, as an ordinary volume.
  */
 export async function endMirror(

@@ -1,7 +1,7 @@
 /**
- * Failover and failback. With both regions up it is planned: the primary stops its clients, sends
- * the rest, and the secondary takes over. It is forced only in the secondary's region, when the
- * primary's does not answer.
+ * Failover and failback. With both regions up, a failover is planned: the primary stops its
+ * clients, sends the rest, and the secondary takes over. A failover is forced only in the
+ * secondary's region, when the primary's region does not answer.
  */
 
 import { type Failure, isFailure, isoSeconds, retry } from '#common';
@@ -40,7 +40,7 @@ export async function failOver(store: MirrorStore, request: Failover): Promise<v
   for (const [peer, rows] of Map.groupBy(incoming, (row) => findPeer(view, row)?.name)) {
     let forced = idsOf(rows);
     try {
-      // A removed region cannot hand over, and its namesake has no say.
+      // A removed region cannot hand over, and a new region with the same name is not asked.
       if (peer !== undefined)
         forced = await whileBusy(store, () =>
           store.link.peer(peer, true).handOver(idsOf(rows), request.allowsAttached),

@@ -1,10 +1,11 @@
 /**
  * Tells whether a primary has the state of a pin.
  *
- * A pin's ID contains its order: the time of its creation, raised above that of the volume's other
- * pins. A pin is confirmed only with the secondary's consent. So a secondary whose pin has a higher
- * order than the primary's confirmed one has writes that the primary has lost. Once the primary
- * overwrites those, its history has forked, and older pins may belong to either branch.
+ * A pin's ID contains its order: the time of its creation, raised above the order of the volume's
+ * other pins. A pin is confirmed only with the secondary's consent. So a secondary whose pin has a
+ * higher order than the primary's confirmed pin has writes that the primary has lost. Once the
+ * primary overwrites those writes, its history has forked, and older pins may belong to either
+ * branch.
  */
 import { unlessMissing } from '#core/operations';
 import type { VolumeCore } from '../core.ts';
@@ -24,7 +25,7 @@ export function newPin(core: VolumeCore, earlier: readonly (string | null)[]): s
 /** 0 for the pins of release 0.3. */
 export const orderOf = (pin: string | null): number => Number(orderedPin.exec(pin ?? '')?.[1] ?? 0);
 
-/** Whether the volume with this lineage has the state of `pin`, or a later one. */
+/** Whether the volume with this lineage has the state of `pin`, or a later state. */
 export const covers = ({ pins, confirmed, forkOrder }: Lineage, pin: string): boolean =>
   pin === confirmed ||
   pins.includes(pin) ||

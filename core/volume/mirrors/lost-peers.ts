@@ -1,4 +1,4 @@
-/** Mirrors whose other region was removed: listing them, and giving them a new one. */
+/** Mirrors whose other region was removed: listing them, and giving them a new region. */
 
 import { commandName } from '#common/system/environment';
 import { updateRows } from '#core/state';
@@ -36,8 +36,8 @@ export function whySingle({ row, specsJson }: ListedMirror, { self }: RegionView
 }
 
 /**
- * The region that the type allows without an operator's word. A type that names the removed region
- * does not mean another one of that name.
+ * The region that the type allows without an operator's decision. A type that names the removed
+ * region does not mean another region of that name.
  */
 export async function findNewPeer(
   core: VolumeCore,
@@ -45,7 +45,7 @@ export async function findNewPeer(
   { self, peers }: RegionView,
 ): Promise<PeerRegion | undefined> {
   const named = regionOf(specsJson);
-  // A type of the same name may have existed here, with the specs of the other region's.
+  // A type of the same name may have existed here, with the specs of the other region's type.
   if (named === undefined || (named === self && row.peer !== '')) return peers[0];
   if (named === row.peer || typeId === null) return undefined;
   return await findTarget(core, { id: typeId, specs_json: specsJson }, peers);

@@ -1,4 +1,6 @@
-/** Why mirrors are in the status `error`. After a restart, the next round finds them again. */
+/**
+ * Why mirrors are in the status `error`. After a restart, the next round finds the faults again.
+ */
 
 import { Failure } from '#common';
 import { findRow, updateRows } from '#core/state';
@@ -39,7 +41,8 @@ export class MirrorFaults {
     if (role === 'ended') return 'disabled';
     if (this.find(id) !== undefined) return 'error';
     if (role !== 'primary' && role !== 'secondary') return 'failing-over';
-    // An unreachable region is the usual reason for a failover, and no error of it.
+    // An unreachable region is the usual reason for a failover, and is not an error of the
+    // failover.
     if (pin !== null && (role === 'primary') !== (is_origin === 1)) return 'failed-over';
     if (this.find(id, ['link']) !== undefined) return 'error';
     return pin === null ? 'enabling' : 'enabled';

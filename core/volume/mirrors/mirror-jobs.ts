@@ -43,9 +43,9 @@ type Outcome = 'changed' | 'idle' | 'retry';
 const roundsMax = 16;
 /** First copies and refills may take hours, and must leave room for the other volumes' rounds. */
 const firstCopiesMax = 4;
-/** After so many intervals without success, `replication_status` is `error`. */
+/** After this many intervals without success, `replication_status` is `error`. */
 const failedIntervalsMax = 6;
-/** After so many intervals without a call, a secondary asks for its primary. */
+/** After this many intervals without a call, a secondary asks for its primary. */
 const silentIntervalsMax = 2.5;
 const closeMsMax = 2_000;
 

@@ -65,18 +65,20 @@ export interface MirrorLink {
   readonly records: MirrorRecords;
   /** Whether this cloud has ever joined another region. */
   isJoined(): boolean;
-  /** Unless `isFresh`, it may be a second old. */
+  /** Unless `isFresh`, the view may be a second old. */
   view(isFresh?: boolean): Promise<RegionView>;
   peer(region: string, isUrgent: boolean): MirrorPeer;
 }
 
 /** The states that a volume descends from (`lineage.ts`). */
 export interface Lineage {
-  /** Those in its engine. */
+  /** The pins in the volume's engine. */
   readonly pins: readonly string[];
-  /** The newest that both regions had. It is gone if the content was replaced. */
+  /** The newest pin that both regions had. That pin is gone if the content was replaced. */
   readonly confirmed: string | null;
-  /** The order of the newest pin whose writes it has overwritten in the other region, or 0. */
+  /**
+   * The order of the newest pin whose writes this volume has overwritten in the other region, or 0.
+   */
   readonly forkOrder: number;
 }
 
@@ -124,11 +126,11 @@ export interface WindowDigest {
 /** What a region has of a volume. */
 export interface MirrorEnd {
   /**
-   * Its role towards the caller, or else:
-   * - `unmirrored`: it has the volume, whose replication to the caller has ended.
-   * - `forgotten`: it has the volume, and no trace of a mirror.
+   * The volume's role towards the caller, or else:
+   * - `unmirrored`: the region has the volume, whose replication to the caller has ended.
+   * - `forgotten`: the region has the volume, and no trace of a mirror.
    * - `deleted`: the user has deleted the volume.
-   * - `unknown`: it has no trace of the volume.
+   * - `unknown`: the region has no trace of the volume.
    */
   readonly role:
     | Exclude<MirrorRow['role'], 'ended'>
@@ -138,7 +140,7 @@ export interface MirrorEnd {
     | 'unknown';
   readonly term: number;
   readonly lineage: Lineage;
-  /** Why its primary cannot send. */
+  /** Why the region's primary cannot send. */
   readonly fault?: string | undefined;
 }
 
@@ -196,7 +198,7 @@ export interface ComparedVolume {
 /** A volume that has lost its mirror or its primary with a region. */
 export interface SingleVolume {
   readonly name: string;
-  /** Its type. */
+  /** The volume's type. */
   readonly policy: string;
   readonly missing: readonly string[];
   readonly isRestoring: boolean;
@@ -224,7 +226,7 @@ export interface Failover {
   /** The region that becomes the primary. `default` is the one where each volume was created. */
   readonly backendId: string | undefined;
   readonly groupId?: string;
-  /** Only the volumes that are mirrored between this region and that one. */
+  /** Only the volumes that are mirrored between this region and the named region. */
   readonly peer?: string | undefined;
   readonly allowsAttached: boolean;
 }

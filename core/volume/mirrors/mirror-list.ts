@@ -10,7 +10,7 @@ import type { MirrorStore } from './mirror-store.ts';
 
 export interface ListedMirror {
   readonly row: MirrorRow;
-  /** Its group, if that is replicated. */
+  /** The volume's group, if the group is replicated. */
   readonly groupId: string | undefined;
   /** False after a deletion, a retype to an unreplicated type, or disabling the group. */
   readonly isWanted: boolean;
@@ -71,7 +71,9 @@ export async function listMirrors({ db }: VolumeCore): Promise<ListedMirror[]> {
   });
 }
 
-/** Creates a mirror for each volume of a replicated type that has none, even without a peer. */
+/**
+ * Creates a mirror for each volume of a replicated type that has no mirror, even without a peer.
+ */
 async function addMirrors(store: MirrorStore, { peers }: RegionView): Promise<void> {
   const { core } = store;
   for (const type of (await core.db.selectFrom('volume_type').selectAll().execute()).filter(

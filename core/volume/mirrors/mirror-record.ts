@@ -21,7 +21,7 @@ export const mirrorRecord = Type.Object({
   pin_at_us: Type.Number(),
   next_pin: textOrNull,
   next_at_us: Type.Number(),
-  /** The volume with its type and group. Null once it is deleted. */
+  /** The volume with its type and group. Null once the volume is deleted. */
   volume_json: textOrNull,
 });
 export type MirrorRecord = Static<typeof mirrorRecord>;

@@ -30,7 +30,10 @@ export const isUsable = ({ role }: Role): boolean => role === 'primary' || role 
 
 export const idsOf = (rows: readonly MirrorRow[]): string[] => rows.map(({ id }) => id);
 
-/** Undefined if the other end's region was removed, even if another has joined under its name. */
+/**
+ * Undefined if the other end's region was removed, even if another region has joined under its
+ * name.
+ */
 export const findPeer = (
   { peers }: RegionView,
   { peer, peer_id }: MirrorRow,

@@ -31,7 +31,7 @@ export async function replicationTargets(core: VolumeCore): Promise<string[]> {
 export const regionOf = (specsJson: string | undefined): string | undefined =>
   parseMap(specsJson ?? '{}')[regionSpec];
 
-/** Undefined if there is no other region, or the one that the type means is not joined. */
+/** Undefined if there is no other region, or the region that the type means is not joined. */
 export async function findTarget(
   core: VolumeCore,
   type: Pick<TypeRow, 'id' | 'specs_json'>,
@@ -78,7 +78,7 @@ export async function findMirrorDifference(
   return core.regions?.isJoined() ? (await core.mirrors()).findDifference(id) : undefined;
 }
 
-/** The mirror's snapshots in the engine, including one that is being taken. */
+/** The mirror's snapshots in the engine, including a snapshot that is being taken. */
 export async function mirrorPinsOf(core: VolumeCore, id: string): Promise<string[]> {
   const mirror = core.regions?.isJoined()
     ? await findRow(core.db, 'volume_mirror', { id })

@@ -54,7 +54,10 @@ export class MirrorStore {
     return this.reconciled.has(id);
   }
 
-  /** Returns whether any needed it. A failure becomes that mirror's fault, and stops no other. */
+  /**
+   * Returns whether any mirror had to be reconciled. A failure becomes that mirror's fault, and
+   * stops no other mirror.
+   */
   async reconcileAll(ids: readonly string[]): Promise<boolean> {
     const pending = ids.filter((id) => !this.reconciled.has(id));
     const attempt = (id: string) =>
@@ -139,7 +142,10 @@ export class MirrorStore {
     return record;
   }
 
-  /** Revisions start at the time, so that those of an erased record are not used again. */
+  /**
+   * Revisions start at the current time, so that the revisions of an erased record are not used
+   * again.
+   */
   private nextRecord(id: string, fields: Omit<MirrorRecord, 'revision'>): MirrorRecord {
     const last = this.records.get(id);
     const next = {
@@ -195,7 +201,10 @@ export class MirrorStore {
         await ignoreMissingResource(() => this.core.engine.deleteSnapshot(id, pin));
   }
 
-  /** The gateway enforces it for all new connections, even those without an attachment here. */
+  /**
+   * The gateway enforces the access mode for all new connections, even those without an attachment
+   * here.
+   */
   async setAccess(id: string, access: 'read-only' | 'read-write'): Promise<void> {
     const { engine } = this.core;
     const mirror = access === 'read-only';
@@ -222,14 +231,14 @@ export class MirrorStore {
     if (next_pin === null || pin === null) return row;
     if (next_pin !== resetting) await this.update([row], { next_pin: resetting });
     await this.core.engine.revert(id, { snapshot: pin }, this.core.newId());
-    // Recorded before the volume can be written, so that no retry reverts it again.
+    // Recorded before the volume can be written, so that no retry reverts the volume again.
     await this.update([row], noTransfer);
     return { ...row, ...noTransfer };
   }
 
   /**
    * Makes the last complete state the primary. The first step refuses further batches; the job
-   * repeats the others after a crash.
+   * repeats the other steps after a crash.
    */
   async promote(rows: readonly MirrorRow[]): Promise<void> {
     for (const row of await this.update(rows, { role: 'promoting' })) await this.rollBack(row);

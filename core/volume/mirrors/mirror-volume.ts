@@ -81,7 +81,7 @@ export async function saveOffered(
     group_id: await ensureGroup(core, transaction, { offered, typeId, before }),
     snapshot_id: before?.snapshot_id ?? null,
     source_volid: before?.source_volid ?? null,
-    // Keys never leave their region: the mirror has one of its own.
+    // Keys never leave their region: the mirror has a key of its own.
     encryption_key_id: before === undefined ? newKeyId : before.encryption_key_id,
   };
   if (before === undefined) await insertRows(transaction, 'volume', row);

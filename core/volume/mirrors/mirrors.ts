@@ -45,7 +45,7 @@ export class Mirrors implements VolumeMirrors {
       remove: (id, term, lineage) => receiver.remove(id, term, lineage),
       handOver: (ids, allowsAttached) => handOver(store, { to: from, ids, allowsAttached }),
       describe: (ids) => {
-        // The caller is no primary, so a secondary here must ask too.
+        // The caller is not a primary, so a secondary here must ask too.
         for (const id of ids) store.heardMs.delete(id);
         return describeEnds(store, { from, ids });
       },

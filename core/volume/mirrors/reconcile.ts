@@ -2,8 +2,8 @@
  * Brings a mirror's row in line with its record in the storage, at its first use in a process.
  *
  * Invariant: each change is committed to the database, then to the record, and takes effect only
- * then. A row is therefore at its record's revision or one ahead. Otherwise either of them was
- * restored, and the record is right, because it is stored with the data that it describes.
+ * then. A row is therefore at its record's revision or one ahead. Otherwise the row or the record
+ * was restored, and the record is right, because it is stored with the data that it describes.
  */
 import { unlessMissing } from '#core/operations';
 import { findRow } from '#core/state';
@@ -72,7 +72,7 @@ async function adopt(
   const hasData = await isStored(store.core, id);
   const isForgotten = row === undefined || (row.role === 'ended' && record.role !== 'ended');
   if (record.is_removed) {
-    // The restored type asks for a mirror again. Only the former primary may start it.
+    // The restored type asks for a mirror again. Only the former primary may start the mirror.
     const role = hasData && isSending(record) ? 'primary' : 'ended';
     await store.update([recorded], { ...noTransfer, role, pin: null });
   } else if (isForgotten && hasData && record.volume_json !== null)

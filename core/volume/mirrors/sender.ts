@@ -3,11 +3,12 @@
  *
  *  1. Record a new pin as `next_pin`, then snapshot all volumes at one instant.
  *  2. Send what changed since `pin`, and commit.
- *  3. Record the new pin as `pin`, and delete the old one.
+ *  3. Record the new pin as `pin`, and delete the old pin.
  *
- * Invariant: the receiver's last complete state is `pin` or `next_pin`. Both are kept until it has
- * answered, so after a forced failover the two regions always have a pin in common. Only a rollback
- * of a region or a replaced content leaves none; step 2 then sends the chunks whose digests differ.
+ * Invariant: the receiver's last complete state is `pin` or `next_pin`. Both are kept until the
+ * receiver has answered, so after a forced failover the two regions always have a pin in common.
+ * Only a rollback of a region or a replaced content leaves no common pin; step 2 then sends the
+ * chunks whose digests differ.
  */
 
 import { Failure } from '#common';
@@ -38,7 +39,9 @@ const overtaken = (): Failure =>
 
 /** A batch has up to 2 MiB. */
 const batchesInFlightMax = 6;
-/** Operations that leave the content and its pins in place. Any other makes a round wait. */
+/**
+ * Operations that leave the content and its pins in place. Any other operation makes a round wait.
+ */
 const harmlessKinds = ['volume.backup', 'volume.upload', 'volume.discard'];
 
 export class Sender {
@@ -48,7 +51,7 @@ export class Sender {
   readonly repairs = new Map<string, readonly number[]>();
   private readonly store: MirrorStore;
   private readonly signal: AbortSignal;
-  /** The volumes' content tags before their last pin, if all had one. */
+  /** The volumes' content tags before their last pin, if every volume had a tag. */
   private settled: { readonly tags: string; readonly pin: string } | undefined;
   private sentBatches = 0;
 
@@ -89,7 +92,8 @@ export class Sender {
   private async resume(pin: string, rows: readonly MirrorRow[]): Promise<void> {
     const ids = rows.map(({ id }) => id);
     const stored = await Promise.all(ids.map((id) => storedPins(this.store.core, id)));
-    // Otherwise step 1 was interrupted or content was replaced, and the next pin supersedes it.
+    // Otherwise step 1 was interrupted or content was replaced, and the next pin supersedes this
+    // pin.
     if (stored.every((pins) => pins.includes(pin)))
       await this.send(rows, { ids, pin, atUs: rows[0]?.next_at_us ?? 0, isFinal: false });
   }
@@ -240,7 +244,7 @@ export class Sender {
       if (inFlight.length === 0) this.pendingBytes.set(id, progress.remainingBytes + data.length);
       if (inFlight.length === batchesInFlightMax) await acknowledge(1);
       const written = peer.write({ id, pin, doneOffset, extents, data }).then(() => progress);
-      // Its failure is thrown when the batch is awaited.
+      // The write's failure is thrown when the batch is awaited.
       written.catch(() => undefined);
       inFlight.push(written);
       this.sentBatches++;

@@ -1,7 +1,7 @@
 /**
  * A rolled-back primary whose secondary has newer writes becomes a secondary, and is then refilled
- * (`check-primary.ts`). It may do so only if nobody has used it since its last confirmed pin: a
- * guest must never see its disk change, and a new write must not be displaced.
+ * (`check-primary.ts`). It may do so only if nobody has used the volume since its last confirmed
+ * pin: a guest must never see its disk change, and a new write must not be displaced.
  */
 
 import { findRow } from '#core/state';

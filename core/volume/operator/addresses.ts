@@ -14,8 +14,8 @@ export interface ClearExport {
 }
 
 /**
- * The volume's own address, which is created at its first use. A cloud with TLS has one only for
- * a volume that was created with `--export`.
+ * The volume's own address, which is created at its first use. A cloud with TLS has such an address
+ * only for a volume that was created with `--export`.
  */
 export async function ownAddressOf(
   core: VolumeCore,

@@ -1,6 +1,6 @@
 /**
- * Gives rows to the volumes, snapshots and exports that `pileus volume` has made in the engine:
- * all those of earlier releases, and the volume of a command that was killed after creating it.
+ * Gives rows to the volumes, snapshots and exports that `pileus volume` has made in the engine: all
+ * resources of earlier releases, and the volume of a command that was killed after creating it.
  *
  * Invariant: a row is inserted before its resource is created by a workflow, and deleted after the
  * resource. So the rows are read both before and after the engine, and what neither read knows is
@@ -106,14 +106,17 @@ export async function adoptRestored(operator: Operator, id: string): Promise<voi
     await core.keys
       .ensure({ id: keyId, name: `volume-${id}`, projectId, userId: operatorUser })
       .catch((error: unknown) => {
-        // It shares the key of the original's project, as an operator's clone does.
+        // The volume shares the key of the original's project, as an operator's clone does.
         if (!isFailure(error) || error.code !== 'key-of-others') throw error;
       });
   await holdKey(core, keyId, { kind: 'volumes', id });
   await adopt(operator, id, projectId);
 }
 
-/** Idempotent. Without `projectId` it only completes an existing row. It may exceed the quota. */
+/**
+ * Idempotent. Without `projectId` this only completes an existing row. The volume may exceed the
+ * quota.
+ */
 export async function adopt(operator: Operator, id: string, projectId?: string): Promise<void> {
   const { core, store } = operator;
   const present = await findRow(core.db, 'volume', id);
@@ -206,7 +209,7 @@ async function recordVolume(
   await recordVolumeUsage(core, transaction, 'volume', id);
 }
 
-/** Inserts the row of an operator's snapshot. It may exceed the quota. */
+/** Inserts the row of an operator's snapshot. The snapshot may exceed the quota. */
 export async function recordSnapshot(
   core: VolumeCore,
   transaction: Tx,

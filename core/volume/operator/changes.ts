@@ -43,7 +43,10 @@ export async function refuseCreation(core: VolumeCore, sourceId?: string): Promi
   });
 }
 
-/** Takes them at one moment, and returns their IDs by volume. Failed ones leave no row. */
+/**
+ * Takes the snapshots at one moment, and returns their IDs by volume. Failed snapshots leave no
+ * row.
+ */
 export async function createSnapshots(core: VolumeCore, volumeIds: readonly string[], name = '') {
   const [first = ''] = volumeIds;
   const ids = new Map<string, string>();

@@ -12,7 +12,9 @@ import { newRequester, untilEnded } from './run.ts';
 
 export interface CommandDeletion {
   readonly cascade: boolean;
-  /** Frees the space before it returns. Otherwise the volume stays restorable for a while. */
+  /**
+   * Frees the space before the command returns. Otherwise the volume stays restorable for a while.
+   */
   readonly now: boolean;
 }
 
@@ -43,7 +45,7 @@ export async function deleteVolume(operator: Operator, id: string, how: CommandD
 export const undeleteVolume = async (core: VolumeCore, id: string): Promise<void> =>
   await restoreVolume(core, await requireVolumeRow(core, id));
 
-/** Cinder's words name no command. */
+/** Cinder's messages name no command as the remedy. */
 function withCommandRemedy(id: string, error: unknown): unknown {
   if (!isFailure(error)) return error;
   const { attachment, snapshots, why } = error.facts;
@@ -55,7 +57,7 @@ function withCommandRemedy(id: string, error: unknown): unknown {
   return error.code === 'invalid-volume' ? inUse(String(why)) : error;
 }
 
-/** There is no row that could keep it. */
+/** There is no row that could keep the deleted volume restorable. */
 async function deleteUnmanaged(operator: Operator, id: string, how: CommandDeletion) {
   const { core } = operator;
   await refuseClients(core, id, 'deleted');

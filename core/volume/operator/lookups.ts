@@ -21,7 +21,7 @@ export interface OperatorVolume {
   readonly id: string;
   readonly name: string;
   readonly projectId: string;
-  /** Exact in a listing. Otherwise a recorded volume's is rounded up to GiB. */
+  /** Exact in a listing. Otherwise the size of a recorded volume is rounded up to GiB. */
   readonly sizeBytes: number;
   /** Cinder's status. A volume without a row is `root-disk` or `unmanaged`. */
   readonly state: string;
@@ -34,7 +34,9 @@ const batchMax = 1000;
 const isListed = (row: VolumeRow): boolean =>
   row.operation_id === null || row.operation_kind !== 'volume.discard';
 
-/** Names are looked up in one project, by default the admin's, so no tenant can take one over. */
+/**
+ * Names are looked up in one project, by default the admin's, so no tenant can take over a name.
+ */
 export async function findVolumes(
   operator: Operator,
   idOrName: string,
@@ -102,7 +104,7 @@ export async function listVolumes(operator: Operator, listing: Listing): Promise
 }
 
 export interface DeletedVolume extends OperatorVolume {
-  /** It can be undeleted until then. */
+  /** The volume can be undeleted until then. */
   readonly keptUntilUs: number;
 }
 
@@ -127,7 +129,7 @@ export async function listDeleted(core: VolumeCore, text?: string): Promise<Dele
   return all;
 }
 
-/** The adoption at the start may not have reached them yet. */
+/** The adoption at the start may not have reached these volumes yet. */
 async function recorded(operator: Operator, rows: readonly VolumeRow[]): Promise<OperatorVolume[]> {
   const { core } = operator;
   const current: VolumeRow[] = [];
@@ -172,15 +174,19 @@ export interface OperatorSnapshot {
   readonly name: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
-  /** Cinder's status. One without a row is `undo`, the state before a revert, or `internal`. */
+  /**
+   * Cinder's status. A snapshot without a row is `undo`, the state before a revert, or `internal`.
+   */
   readonly state: string;
-  /** When it is deleted by itself. */
+  /** When the snapshot is deleted automatically. */
   readonly expiresUs?: number;
-  /** The volume's schedule took it, and will delete it. */
+  /** The volume's schedule took the snapshot, and will delete it. */
   readonly scheduled?: true;
 }
 
-/** Oldest first. Those that Cinder's backups, mirrors and operations keep need `withInternal`. */
+/**
+ * Oldest first. Snapshots that Cinder's backups, mirrors and operations keep need `withInternal`.
+ */
 export async function listSnapshots(
   { core, store }: Operator,
   volume: string,
@@ -231,10 +237,10 @@ export interface OperatorAttachment {
   /** `SERVER on HOST`, or one of the two. Empty for an export. */
   readonly note: string;
   readonly createdUs: number;
-  /** Its ID in the volume API. */
+  /** The attachment's ID in the volume API. */
   readonly attachment_id?: string;
   readonly protocol?: string;
-  /** The snapshot that it serves in place of the volume. */
+  /** The snapshot that the export serves in place of the volume. */
   readonly snapshot?: string;
 }
 

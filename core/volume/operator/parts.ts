@@ -27,7 +27,7 @@ export const isRecorded = async ({ db }: VolumeCore, id: string): Promise<boolea
   (await findRow(db, 'volume', { id }, ['id'])) !== undefined;
 
 export interface IndexedVolume extends EngineVolumeEntry {
-  /** The volume service has a row for it. */
+  /** The volume service has a row for the volume. */
   readonly isRecorded: boolean;
 }
 

@@ -41,7 +41,7 @@ const volumeBytesMax = 4_096;
 
 export function catalogued(row: BackupRow, backupRecord: EngineBackupRecord): CataloguedBackup {
   const { id, volume_id, project_id, user_id, name, container, snapshot_id } = row;
-  // An incremental backup may have become a full one.
+  // An incremental backup may have become a full backup.
   const parent_id = backupRecord.chain.length === 0 ? null : row.parent_id;
   const { pin_id, encryption_key_id, zone, size_gib, data_at_us, created_at_us } = row;
   // The chain grows with every incremental backup; it follows from `parent_id`.

@@ -1,4 +1,7 @@
-/** Compares attachments. One that only the storage has is added, as a guest may be using it. */
+/**
+ * Compares attachments. An attachment that only the storage has is added, as a guest may be using
+ * it.
+ */
 
 import type { Differences } from '#core/operations';
 import { deleteRows, findRows, insertRows } from '#core/state';

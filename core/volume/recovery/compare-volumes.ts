@@ -55,7 +55,8 @@ async function* compareVolume(comparison: Comparison, id: string): Differences {
   const stored = current?.state === 'ready' ? current : undefined;
   const row = await findRow(core.db, 'volume', id);
   if (row === undefined) return;
-  // A volume is compared after its operation ends. Attachments protect it, so they cannot wait.
+  // A volume is compared after its operation ends. Attachments protect the volume, so they are
+  // compared at once.
   const isSettled = row.operation_id === null && JSON.stringify(before) === JSON.stringify(row);
   if (stored === undefined) {
     if (isSettled && row.made === 1) yield missingData(core, 'volume', row, { volumeId: id });
@@ -113,7 +114,10 @@ function* compareFields(
     };
 }
 
-/** A cancellation undoes the steps, except that of a held operation, which leaves the data. */
+/**
+ * A cancellation undoes the steps, except the cancellation of a held operation, which leaves the
+ * data.
+ */
 const isInterrupted = (row: VolumeRow): boolean =>
   row.failure === 'The operation was cancelled.' &&
   volumeStatus(row, [], false).startsWith('error');

@@ -52,7 +52,7 @@ export const gibOf = (bytes: number): number => Math.ceil(bytes / 2 ** 30);
 
 type Table = 'volume' | 'volume_snapshot' | 'volume_backup';
 
-/** A row whose data is missing gets the status `error`. An operator must delete it. */
+/** A row whose data is missing gets the status `error`. An operator must delete the row. */
 export function missingData(
   core: VolumeCore,
   table: Table,

@@ -20,7 +20,7 @@ import {
 } from './comparison.ts';
 import { recoverVolumeKey, typeFor } from './volume-keys.ts';
 
-/** Undefined when the volume service has a row for it. */
+/** Undefined when the volume service has a row for the volume. */
 export async function findUnknownVolume(
   comparison: Comparison,
   stored: StoredVolume,
@@ -77,7 +77,7 @@ async function adoptVolume(
   return `added to project ${projectId} with type ${JSON.stringify(type.name)}`;
 }
 
-/** The engine refuses while a client has it open. */
+/** The engine refuses while a client has the volume open. */
 async function deleteVolume(
   { core, store, keys }: Comparison,
   stored: StoredVolume,

@@ -1,6 +1,7 @@
 /**
- * Deleted volumes that can be restored. An operation holds each one's row, and deletes the volume
- * at the deadline if it still holds it. Restoring takes the row from that operation.
+ * Deleted volumes that can be restored. An operation holds each volume's row, and deletes the
+ * volume at the deadline if the operation still holds the row. Restoring takes the row from that
+ * operation.
  */
 
 import { isFailure } from '#common';

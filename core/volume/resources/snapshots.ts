@@ -122,7 +122,7 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   ];
 }
 
-/** A scheduled snapshot that is renamed becomes an ordinary one, which stays until deleted. */
+/** A scheduled snapshot that is renamed becomes an ordinary snapshot, which stays until deleted. */
 async function takeFromSchedule(
   core: VolumeCore,
   transaction: Tx,

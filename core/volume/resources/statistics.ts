@@ -104,7 +104,7 @@ function clientViews(
       attachment_id: row?.id ?? null,
       server_id: row?.server_id ?? null,
       export_name: row?.export_name ?? null,
-      // The other kinds connect from the operator's machines.
+      // Other kinds of client connect from the operator's machines.
       address: (kind === 'nbd' && first.address?.replace(/^::ffff:/, '')) || null,
       read_only: all.every(({ readOnly }) => readOnly),
       connections: all.length,

@@ -288,7 +288,8 @@ async function move(
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots, but the transfer excludes them. Delete the snapshots first.`,
     });
-  // They stay in the donor's project until they are gone, so the recipient never sees them.
+  // The snapshots stay in the donor's project until they are gone, so the recipient never sees
+  // them.
   if (noSnapshots)
     for (const one of all) await beginSnapshotDelete(core, transaction, request, one);
   const typeName = await typeNameOf(transaction, volume.type_id);

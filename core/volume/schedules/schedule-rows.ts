@@ -15,10 +15,10 @@ import { formatSchedule, isMissed, parseSchedule, type Schedule } from './schedu
 export interface ScheduleView {
   /** As in `hourly=24,daily=7`. */
   readonly keep: string;
-  /** When the next snapshot is due, in ISO 8601. It is in the past while one is missed. */
+  /** When the next snapshot is due, in ISO 8601. It is in the past while a snapshot is missed. */
   readonly due_at: string;
   readonly missed: boolean;
-  /** Why it is missed, if that is known. */
+  /** Why the snapshot is missed, if that is known. */
   readonly failure: string | null;
 }
 
@@ -40,7 +40,7 @@ export const findScheduleRow = async (db: Reader, id: string): Promise<ScheduleR
 export const scheduledSnapshots = (db: Reader, volumeId: string): Promise<SnapshotRow[]> =>
   findRows(db, 'volume_snapshot', { volume_id: volumeId, scheduled: 1 });
 
-/** Without a schedule it ends the present one. Neither deletes a snapshot. */
+/** Without a schedule, ends the present schedule. No snapshot is deleted in either case. */
 export async function setSchedule(
   core: VolumeCore,
   id: string,

@@ -1,7 +1,7 @@
 /** A snapshot schedule, such as `hourly=24,daily=7`: when it is due, and what it keeps. */
 import { Failure } from '#common';
 
-/** Shortest first. They begin on the boundaries of UTC, and weeks on Monday. */
+/** Shortest first. Periods begin on the boundaries of UTC, and weeks on Monday. */
 const periods = ['minutely', 'hourly', 'daily', 'weekly', 'monthly'] as const;
 type Period = (typeof periods)[number];
 
@@ -44,7 +44,7 @@ export function parseSchedule(text: string): Schedule | undefined {
 export const formatSchedule = (schedule: Schedule): string =>
   schedule.map(({ period, count }) => `${period}=${count}`).join(',');
 
-/** The most snapshots that it keeps. */
+/** The most snapshots that the schedule keeps. */
 const countOf = (schedule: Schedule): number => schedule.reduce((sum, { count }) => sum + count, 0);
 
 /** The start of the period after the one that contains `us`. */
@@ -57,7 +57,7 @@ function endOf(period: Period, us: number): number {
   return us - ((us - firstMondayUs) % lengthUs) + lengthUs;
 }
 
-/** When the snapshot after one of `us` is due. A month need not begin with a week. */
+/** When the snapshot after one taken at `us` is due. A month need not begin with a week. */
 export const nextDueUs = (schedule: Schedule, us: number): number =>
   Math.min(...schedule.map(({ period }) => endOf(period, us)));
 
@@ -67,8 +67,9 @@ export const isMissed = (schedule: Schedule, dueUs: number, us: number): boolean
 
 /**
  * The snapshots that no rule keeps. A rule keeps the first snapshot of each of its last periods
- * that have one, so time alone never removes any. The newest always stays. So do those dated in the
- * future, which would otherwise displace all that are taken after a wrong clock is corrected.
+ * that have a snapshot, so time alone never removes a snapshot. The newest snapshot always stays.
+ * So do snapshots dated in the future, which would otherwise displace all that are taken after a
+ * wrong clock is corrected.
  */
 export function planPruning<T extends { readonly created_at_us: number }>(
   schedule: Schedule,

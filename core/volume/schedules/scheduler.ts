@@ -2,7 +2,7 @@
  * Takes and prunes scheduled snapshots, through the API's workflows. A visit does the next of these
  * steps, decided from the rows alone, so any controller can continue:
  *   1. Start the snapshot that is due.
- *   2. Wait for it. If it failed, record why, delete its row and try again later.
+ *   2. Wait for the snapshot. If it failed, record why, delete its row and try again later.
  *   3. Advance the due time, and delete the snapshots that the schedule no longer keeps.
  */
 
@@ -156,7 +156,7 @@ async function advance(core: VolumeCore, scene: Scene): Promise<readonly Snapsho
   return [];
 }
 
-/** The row, after it has been told of the newest snapshot. */
+/** The row, with its due time advanced past the newest snapshot. */
 function withDueTime({ row, snapshots, nowUs }: Scene): ScheduleRow {
   const schedule = scheduleOf(row);
   const times = snapshots.filter(isAvailable).map(({ created_at_us }) => created_at_us);
@@ -171,14 +171,18 @@ function withDueTime({ row, snapshots, nowUs }: Scene): ScheduleRow {
   return { ...row, ...gap, due_at_us, set_at_us: Math.min(row.set_at_us, nowUs) };
 }
 
-/** A changed schedule deletes nothing before its own first snapshot, so a slip can be corrected. */
+/**
+ * A changed schedule deletes nothing before its own first snapshot, so a mistake can be corrected.
+ */
 function surplusOf({ row, snapshots, nowUs }: Scene): SnapshotRow[] {
   const available = snapshots.filter(isAvailable);
   if (!available.some(({ created_at_us }) => created_at_us >= row.set_at_us)) return [];
   return planPruning(scheduleOf(row), available, nowUs);
 }
 
-/** The minute, and a number if the clock has gone back or somebody has taken that name. */
+/**
+ * The name is the minute, with a number if the clock has gone back or somebody has taken that name.
+ */
 async function newName({ transaction, volume, nowUs }: Scene): Promise<string> {
   const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
   const taken = new Set(snapshots.map(({ name }) => name));

@@ -1,6 +1,7 @@
 /**
  * Counts what scheduled snapshots store against the quota of gigabytes. A volume's snapshots share
- * their data, so the newest scheduled one holds the reservation for all, and the others none.
+ * their data, so the newest scheduled snapshot holds the reservation for all, and the other
+ * snapshots hold none.
  */
 import { findRows } from '#core/state';
 import type { VolumeCore } from '../core.ts';
@@ -30,7 +31,7 @@ export async function countScheduled(
   }
 }
 
-/** Its reservation ends with its row, so another must hold it. */
+/** A snapshot's reservation ends with its row, so another snapshot must hold the reservation. */
 const isBeingDeleted = ({ operation_id, operation_kind }: SnapshotRow): boolean =>
   operation_id !== null && operation_kind === 'snapshot.delete';
 

@@ -89,7 +89,7 @@ export async function lockRowForOperation(
   });
 }
 
-/** Unlocks the row. A failure is stored in it, and its project gets a user message. */
+/** Unlocks the row. A failure is stored in the row, and its project gets a user message. */
 export async function finishRowOperation(
   core: VolumeCore,
   untyped: AnyTransaction,
@@ -106,8 +106,8 @@ export async function finishRowOperation(
 }
 
 /**
- * A deletion or a rollback that fails is retried and does not end, so its project is told while it
- * lasts. The message has the operation's ID.
+ * A deletion or a rollback that fails is retried and does not end, so its project is told while the
+ * failure lasts. The message has the operation's ID.
  */
 export const withStuckMessage = (core: VolumeCore, workflow: Workflow): Workflow => ({
   ...workflow,

@@ -37,7 +37,7 @@ const labels: Readonly<Record<OperatedTable, string>> = {
   volume_group_snapshot: 'Group snapshot',
 };
 
-/** Normalizes the status, and rejects an unknown one. */
+/** Normalizes the status, and rejects an unknown status. */
 export function parseStatusOverride(table: OperatedTable, input: unknown): string {
   const status = typeof input === 'string' ? input.trim().toLowerCase() : '';
   if (statuses[table].includes(status)) return status;

@@ -124,7 +124,7 @@ function createWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** Records that a requested incremental backup became a full one. */
+/** Records that a requested incremental backup became a full backup. */
 async function recordFull(
   core: VolumeCore,
   transaction: Tx,
@@ -173,7 +173,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
             await deleteObjects(core, row);
             return undefined;
           } catch (error) {
-            // A backup often fails because its store does, and must still be deletable.
+            // A backup often fails because its store fails, and must still be deletable.
             if ((force !== true && row.record_json !== null) || !isFailure(error)) throw error;
             const text = `The objects of backup ${backupId} remain in ${row.container} under volume_${row.volume_id}: ${error.message}`;
             return {

@@ -1,7 +1,7 @@
 /**
- * Finishes `volume.convert`, the retype of earlier releases; new ones are `volume.migrate`. It
- * copied the volume to another one, `copyId`, and then deleted the original, so from its second
- * step on the copy may be the only data.
+ * Finishes `volume.convert`, the retype of earlier releases; new retypes are `volume.migrate`. That
+ * workflow copied the volume to another volume, `copyId`, and then deleted the original, so from
+ * its second step on the copy may be the only data.
  */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Workflow } from '#core/operations';

@@ -27,9 +27,12 @@ import { ignoreMissingResource } from './missing.ts';
 const deletion = Type.Object({
   volumeId: Type.String(),
   cascade: Type.Optional(Type.Boolean()),
-  /** Even if a client is connected. */
+  /** Deletes the volume even if a client is connected. */
   force: Type.Optional(Type.Boolean()),
-  /** That of its holders when a deferred deletion was requested. Every new writer raises it. */
+  /**
+   * The generation of the volume's holders when a deferred deletion was requested. Every new writer
+   * raises it.
+   */
   generation: Type.Optional(Type.Integer()),
 });
 type Deletion = Static<typeof deletion>;
@@ -89,7 +92,7 @@ async function keep(
   });
 }
 
-/** Ends the period in which the volume can be restored. False if it was restored first. */
+/** Ends the period in which the volume can be restored. False if the volume was restored first. */
 async function claim({ db }: VolumeCore, volumeId: string, operationId: string): Promise<boolean> {
   const { numUpdatedRows } = await db
     .updateTable('volume')
@@ -124,7 +127,9 @@ function deleteWorkflow(core: VolumeCore): Workflow {
 
 const discarding = Type.Object({ ...deletion.properties, retiredMs: Type.Optional(Type.Number()) });
 
-/** The deadline of a deferred deletion. Up to 0.7, only that of a retired volume was stored. */
+/**
+ * The deadline of a deferred deletion. Up to 0.7, only the deadline of a retired volume was stored.
+ */
 export function keptUntilUs(
   { settings }: VolumeCore,
   { createdAtUs }: Operation,
@@ -174,7 +179,10 @@ function discardWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** For a deleted volume that returns. Two of one name would fail every command that uses it. */
+/**
+ * For a deleted volume that returns. Two volumes with one name would fail every command that uses
+ * the name.
+ */
 export async function renameIfTaken(core: VolumeCore, transaction: Tx, row: VolumeRow) {
   const { id, name, project_id } = row;
   if (!name) return;
@@ -186,7 +194,7 @@ export async function renameIfTaken(core: VolumeCore, transaction: Tx, row: Volu
   await touchRow(core, transaction, 'volume', id, { name: free });
 }
 
-/** Whether a volume is being created from it or from one of its snapshots. */
+/** Whether a volume is being created from this volume or from one of its snapshots. */
 async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<boolean> {
   const snapshots = db.selectFrom('volume_snapshot').select('id').where('volume_id', '=', volumeId);
   const copy = await db
@@ -221,7 +229,7 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
 
 /**
  * Deletes the volume and its snapshots, and then its key. Its backups stay. Unless forced, it fails
- * with `volume-in-use` while it has a client.
+ * with `volume-in-use` while the volume has a client.
  */
 export async function removeData(core: VolumeCore, input: Deletion): Promise<void> {
   const { volumeId } = input;

@@ -95,7 +95,7 @@ export function fillStep<I extends VolumeOperationInput>(
       const row = await requireVolumeRow(core, input.volumeId);
       await core.engine.settleReplacement(row.id, operation.id, 'old');
       const { encryption_key_id: keyId } = await filling.columns(input);
-      // In a restored database, the operation may be one whose swap had become final.
+      // In a restored database, the operation may already have made its swap final.
       const inUse = (await unlessMissing(core.engine.get(row.id)))?.encryption?.keyId;
       if (keyId !== row.encryption_key_id && keyId !== inUse)
         await releaseKey(core, keyId, { kind: 'volumes', id: row.id });

@@ -13,7 +13,7 @@ export function transferWorkflow(core: VolumeCore): Workflow {
     input: Type.Object({
       volumeId: Type.String(),
       project: Type.String(),
-      /** The history before it has what the previous owner has overwritten. */
+      /** The history before this time has what the previous owner has overwritten. */
       keptSinceUs: Type.Number(),
     }),
     pointOfNoReturn: 'move',

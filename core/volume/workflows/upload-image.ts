@@ -31,7 +31,8 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
         timeoutMs: transferTimeoutMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, imageId }, operation, progress }) => {
-          // The image needs the key. Its deletion is not reported, so the hold is permanent.
+          // The image needs the key. The image's deletion is not reported, so the hold is
+          // permanent.
           const row = await findRow(core.db, 'volume', volumeId);
           await holdKey(core, row?.encryption_key_id, { kind: 'images', id: imageId });
           await core.images.fill(

@@ -17,7 +17,7 @@ interface AccessList {
   readonly is_complete: boolean;
 }
 
-/** Null for a user who may not see it. */
+/** Null for a user who may not see the list. */
 export async function accessListOf(bucket: string): Promise<AccessList | null> {
   if (!currentSession.value?.may.includes('bucket_access:list')) return null;
   const path = `/api/control/v1/buckets/${encodeURIComponent(bucket)}/access`;

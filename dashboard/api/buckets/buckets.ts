@@ -21,7 +21,7 @@ export const storagePolicies = new Collection<Named & { readonly default?: boole
   const local = swift.policies.filter(
     ({ name }) => !spanning.some((policy) => policy.name === name),
   );
-  // A code decides what the data costs and survives, so only the operator introduces one.
+  // A code decides what the data costs and survives, so only the operator introduces a code.
   const { erasure_code: best } = isOperator()
     ? await call<{ erasure_code: { k: number; m: number } | null }>('/api/control/v1/erasure-code')
     : { erasure_code: null };

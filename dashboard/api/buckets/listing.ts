@@ -22,7 +22,7 @@ export interface ObjectEntry {
   readonly isFolder: boolean;
   readonly bytes: number;
   readonly modified: string | undefined;
-  /** Tells the object from one that replaces it. Undefined for a folder. */
+  /** Tells the object from an object that replaces it. Undefined for a folder. */
   readonly stamp: Stamp | undefined;
   readonly type: string;
   /** A Swift static large object, whose data is stored in segment objects. */

@@ -13,7 +13,7 @@ export const headObject = async (bucket: string, key: string): Promise<Headers> 
 export const findObject = async (bucket: string, key: string): Promise<ObjectEntry | undefined> =>
   (await listObjects(bucket, { prefix: key, limit: '1' })).find((entry) => entry.key === key);
 
-/** Whether `path` would give a key a nameless folder, or one that a browser cannot address. */
+/** Whether `path` would give a key a nameless folder, or a folder that a browser cannot address. */
 export const hasBadSegment = (path: string): boolean =>
   path.split('/').some((segment) => /^\.{0,2}$/.test(segment));
 
@@ -31,7 +31,9 @@ export async function createFolder(bucket: string, prefix: string): Promise<void
 interface KeyVersion {
   readonly key: string;
   readonly versionId?: string;
-  /** With it, only the object that a listing showed is deleted, and none that replaced it. */
+  /**
+   * With a stamp, only the object that a listing showed is deleted, and no object that replaced it.
+   */
   readonly stamp?: Stamp | undefined;
 }
 

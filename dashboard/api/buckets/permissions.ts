@@ -15,7 +15,7 @@ export const blockFlags = [
   'RestrictPublicBuckets',
 ] as const;
 
-/** The levels that can be chosen. The others result from policies, ACLs and links. */
+/** The levels that can be chosen. The other levels result from policies, ACLs and links. */
 export const chosenLevels = ['off', 'read', 'list'] as const;
 
 /** As the server decides it, also for `pileus bucket show`. */
@@ -59,7 +59,7 @@ async function changeAccess(bucket: string, what: string, body: object, isClosin
 export const setAccessLevel = (bucket: string, level: string): Promise<void> =>
   changeAccess(bucket, 'public-access', { level, keep_links: true }, level === 'off');
 
-/** It also opens the bucket to visitors, or makes it private. */
+/** Also opens the bucket to visitors, or makes it private. */
 export const setWebsite = (bucket: string, enabled: boolean): Promise<void> =>
   changeAccess(bucket, 'website', { enabled, keep_links: true }, !enabled);
 

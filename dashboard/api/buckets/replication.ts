@@ -6,7 +6,7 @@ import { ruleDocumentOf, rulesIn } from './rules.ts';
 export interface ReplicationRule {
   readonly name: string;
   readonly arn: string;
-  /** The destination's project ID, if it is another. */
+  /** The destination's project ID, if the destination is in another project. */
   readonly account: string;
   readonly prefix: string;
   readonly existing: boolean;

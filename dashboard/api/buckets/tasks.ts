@@ -52,7 +52,7 @@ export const hasEnded = ({ state }: ObjectTask): boolean =>
 export const listTasks = async (): Promise<readonly ObjectTask[]> =>
   (await call<{ tasks: readonly ObjectTask[] }>(path, { mayBeRefused: true })).tasks;
 
-/** The user's own, in the current project. */
+/** The user's own tasks, in the current project. */
 export const objectTasks = new Collection(listTasks);
 
 /** The IDs of the tasks that a dialog shows. */

@@ -21,7 +21,7 @@ import { fetchXml, listedKey, s3Path, xml, xmlAll, xmlString, xmlText } from './
 const mib = 1024 ** 2;
 const multipartAboveBytes = 16 * mib;
 const partMibMin = 8;
-/** One ListParts call returns this many. */
+/** One ListParts call returns this many parts. */
 const partsMax = 1_000;
 const attemptsMax = 30;
 const retryBackoff = { firstMs: 500, maxMs: 15_000 };
@@ -85,7 +85,10 @@ async function uploadFile(object: ObjectRef, file: File, control: TransferContro
   }
 }
 
-/** By the bytes, since a page without HTTPS has no hash function, and a mark would be metadata. */
+/**
+ * Compares the bytes, since a page without HTTPS has no hash function, and a mark would be
+ * metadata.
+ */
 async function hasContent({ bucket, key }: ObjectRef, file: File, signal: AbortSignal) {
   if ((await findObject(bucket, key))?.bytes !== file.size) return false;
   const reading = fetchChecked(s3Path(bucket, key), { signal, mayBeRefused: true });

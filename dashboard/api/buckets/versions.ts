@@ -15,7 +15,7 @@ export interface Version extends Named {
   readonly modified: string;
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
-  /** Only of the version `null`, which a write replaces while versioning is suspended. */
+  /** Present only for the version `null`, which a write replaces while versioning is suspended. */
   readonly stamp: Stamp | undefined;
 }
 

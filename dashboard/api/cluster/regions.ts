@@ -39,7 +39,7 @@ export async function listUnderReplicated(
 }
 
 export interface JoinedRegion {
-  /** Only the local region has it. */
+  /** Only the local region has this field. */
   readonly under_replicated?: Readonly<Record<`${ProtectedKind}s`, number>>;
   readonly name: string;
   readonly state: LinkState;
@@ -82,7 +82,7 @@ export interface BucketReplication {
   readonly policy: string;
   readonly home: string | null;
   readonly copies: readonly Copy[];
-  /** Removed regions in which it asks for a copy. */
+  /** Removed regions in which the resource asks for a copy. */
   readonly missing: readonly string[];
   readonly rules: Backlog & { readonly caught_up: boolean };
 }

@@ -122,7 +122,7 @@ export async function changeFirewallPorts(id: string, change: ListChange): Promi
   await updateFirewall(id, { ports: change(firewall_group.ports) });
 }
 
-/** It allows all egress, and ingress to these TCP ports. */
+/** The new firewall allows all egress, and ingress to these TCP ports. */
 export const createFirewall = (
   name: string,
   ports: readonly string[],
@@ -147,7 +147,7 @@ export const createFirewall = (
     });
   });
 
-/** Without `insert_after` it becomes the first rule. */
+/** Without `insert_after` the rule becomes the first rule. */
 export const addRule = (
   firewall: Firewall,
   direction: Direction,
@@ -204,7 +204,7 @@ export async function deleteFirewall(firewall: Firewall): Promise<void> {
   }
 }
 
-/** Changes the sources of a service, given by its ID or by the attributes of a new one. */
+/** Changes the sources of a service, given by its ID or by the attributes of a new service. */
 export const mirrorPorts = (service: string | object, change: ListChange) =>
   allOrNothing(async (create) => {
     const tap_service_id =

@@ -73,7 +73,7 @@ interface NewSite {
   readonly peer: Readonly<Record<'peer_address' | 'peer_id' | 'psk', string>>;
 }
 
-/** If a step fails, the earlier ones are undone. */
+/** If a step fails, the earlier steps are undone. */
 export async function createSite({
   name,
   router,

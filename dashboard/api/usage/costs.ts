@@ -8,7 +8,7 @@ const root = '/api/rating';
 
 export interface Priced {
   readonly kind: UsedKind;
-  /** The usage attributes that its price may depend on. */
+  /** The usage attributes that the resource's price may depend on. */
   readonly facts: Readonly<Record<string, string | number | boolean>>;
 }
 
@@ -35,7 +35,7 @@ export const priceBooks = new Collection<PriceBook>(async () => {
   return price_books.map(({ version, ...book }) => ({ id: String(version), ...book }));
 });
 
-/** With `id`, it corrects a price book that no invoice uses. */
+/** With `id`, corrects a price book that no invoice uses. */
 export async function setPrices(text: string, id?: string): Promise<void> {
   const path = `${root}/v1/price_books${id ? `/${id}` : ''}`;
   await call(path, { method: id ? 'PUT' : 'POST', body: { text } });
@@ -47,7 +47,7 @@ export const withdrawPrices = (id: string): Promise<unknown> =>
 
 const rowsMax = 1_000;
 
-/** The first of the month, and of the one after it. */
+/** The first day of the month, and of the following month. */
 export function boundsOf(month: string): readonly [begin: string, end: string] {
   const begin = new Date(`${month}-01T00:00:00Z`);
   const end = new Date(Date.UTC(begin.getUTCFullYear(), begin.getUTCMonth() + 1));

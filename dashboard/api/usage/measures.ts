@@ -11,7 +11,7 @@ export interface Load {
   readonly processor: readonly Point[];
   /** In bytes. */
   readonly memory: readonly Point[];
-  /** These four are in bytes per second. */
+  /** These four series are in bytes per second. */
   readonly arriving: readonly Point[];
   readonly leaving: readonly Point[];
   readonly read: readonly Point[];

@@ -1,7 +1,7 @@
 /** Types of prices and costs. */
 import type { UsedKind } from './spans.ts';
 
-/** The fields that the form shows. It keeps all others as they are. */
+/** The fields that the form shows. The form keeps all other fields unchanged. */
 export interface PriceLine {
   readonly name: string;
   readonly kind: string;

@@ -10,7 +10,7 @@ export interface Backup extends Named {
   /** In GiB. */
   readonly size: number;
   readonly created_at: string;
-  /** When its data was captured. */
+  /** When the backup's data was captured. */
   readonly data_timestamp: string | null;
   readonly has_dependent_backups: boolean;
 }

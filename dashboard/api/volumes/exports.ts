@@ -21,7 +21,7 @@ export interface VolumeExport extends Named, ExportSpec {
   readonly volume_id: string;
   readonly status: string;
   readonly created_at: string;
-  /** Null for a reader, and while it cannot be served. */
+  /** Null for a reader, and while the export cannot be served. */
   readonly connection: ExportConnection | null;
   readonly problem?: string;
 }

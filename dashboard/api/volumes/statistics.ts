@@ -35,7 +35,7 @@ export interface VolumeHolder {
 export interface VolumeStatistics {
   readonly volume_id: string;
   readonly size_bytes: number;
-  /** Both are null while the volume's machine is unreachable. */
+  /** Both fields are null while the volume's machine is unreachable. */
   readonly used_bytes: number | null;
   readonly stored_bytes: number | null;
   readonly snapshot_bytes: number | null;
@@ -49,7 +49,7 @@ export interface VolumeStatistics {
   readonly holders: readonly VolumeHolder[];
   /** The exports that may not write until they are released. */
   readonly fenced: readonly string[];
-  /** Null if it had no request in the span. */
+  /** Null if the volume had no request in the span. */
   readonly io: Io | null;
 }
 

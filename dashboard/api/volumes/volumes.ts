@@ -163,7 +163,7 @@ export async function revertTo(
   volumes.touch();
 }
 
-/** Frees it from the holders that have no connection. */
+/** Frees the volume from the holders that have no connection. */
 export async function releaseVolume(id: string): Promise<void> {
   await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body: { 'pileus-release': {} } });
   volumes.touch();

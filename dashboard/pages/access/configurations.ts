@@ -4,7 +4,7 @@ import type { ApplicationCredential } from '../../api/access.ts';
 import type { AccessKey } from '../../api/iam.ts';
 import { quote } from '../../components/command.tsx';
 
-/** For a shell: `openstack`, Terraform and most others read these. */
+/** For a shell: `openstack`, Terraform and most other clients read these variables. */
 export const openrcOf = ({ id, secret }: ApplicationCredential, identity: string): string =>
   Object.entries({
     OS_AUTH_TYPE: 'v3applicationcredential',

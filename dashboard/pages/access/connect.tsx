@@ -17,7 +17,7 @@ import { s3Configurations } from './configurations.ts';
 
 interface ConnectProps {
   readonly bucket?: string | undefined;
-  /** Without it, one of the user's valid keys is used. */
+  /** If absent, one of the user's valid keys is used. */
   readonly accessKey?: AccessKey;
   readonly isShownOnce?: boolean;
 }

@@ -17,7 +17,7 @@ import { bytesPer, type SizeUnit, sizeText } from '../../sizes.ts';
 
 const batchSize = 500;
 
-/** The dashboard's terms for those of the APIs. */
+/** The dashboard's terms for the terms of the APIs. */
 const terms: Readonly<Record<string, string>> = {
   container: 'bucket',
   instances: 'servers',

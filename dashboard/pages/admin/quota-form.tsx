@@ -1,4 +1,4 @@
-/** The quotas of a project, and the rate limits of it and its buckets. */
+/** The quotas of a project, and the rate limits of the project and its buckets. */
 
 import type { Project } from '../../api/identity.ts';
 import {

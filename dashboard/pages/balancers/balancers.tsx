@@ -1,4 +1,4 @@
-/** The project's load balancers, and one of them with its listeners and pools. */
+/** The project's load balancers, and the page of one load balancer with its listeners and pools. */
 import {
   type Balancer,
   type BalancerPart,

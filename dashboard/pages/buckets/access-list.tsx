@@ -13,7 +13,7 @@ import { NewIamUser } from '../access/iam-users.tsx';
 
 type Row = AccessRow & { readonly id: string };
 
-/** The server examines every user of the project for it. */
+/** The server examines every user of the project for this table. */
 const reloadDelayMs = 10_000;
 
 export function AccessList({ bucket }: { readonly bucket: string }) {

@@ -37,7 +37,10 @@ interface SelectionProps extends FolderProps {
 /** A larger selection shows its count as incomplete. */
 const countedMax = 100_000;
 
-/** The first entries of a selection, and the size of all with the objects in its folders. */
+/**
+ * The first entries of a selection, and the total size, including the objects in the selected
+ * folders.
+ */
 function Summary({ bucket, entries }: SelectionProps) {
   const sum = useSignal({ count: 0, bytes: 0, isComplete: false });
   const problem = useSignal<string | undefined>(undefined);
@@ -104,7 +107,7 @@ function targetOf(
 ): TaskTarget {
   const renamed = mode === 'rename' ? entries[0] : undefined;
   const isFolder = renamed?.isFolder ?? true;
-  // The open folder may have any name, since other clients can create one.
+  // The open folder may have any name, since other clients can create such a folder.
   const base = renamed || path.startsWith(folder) ? folder : '';
   const rest = renamed ? path : path.slice(base.length).replace(/^\//, '');
   const name = isFolder ? rest.replace(/\/$/, '') : rest;
@@ -169,7 +172,7 @@ export function DeleteBucket({ bucket }: { readonly bucket: string }) {
     return { count, bytes, isEmpty: versions.length + uploads.length === 0 };
   });
   const order = async (): Promise<TaskOrder | undefined> => {
-    // Without the typed name no object is deleted, not even one that arrived a moment ago.
+    // Without the typed name no object is deleted, not even an object that arrived a moment ago.
     if (found?.isEmpty) return void (await call(s3Path(bucket), { method: 'DELETE' }));
     if (name !== bucket) throw new FieldError('name', p.buckets.typeName(bucket));
     return { bucket, action: 'delete-bucket', selection: [] };

@@ -67,7 +67,7 @@ export function ServerTaskDialog({ title, order, ended, children, ...form }: Pro
       }
       const outcomes = tasks.value;
       const refusal = outcomes.length === 1 && outcomes[0] ? refusalOf(outcomes[0]) : undefined;
-      // The others stay in the corner of the page, with what they have left.
+      // The other tasks stay in the corner of the page, with what they have left.
       const told = outcomes.filter((task) => refusal || (task.state === 'done' && task.left === 0));
       await Promise.all(told.map(dismissTask));
       await objectTasks.refresh();
@@ -100,7 +100,7 @@ export function ServerTaskDialog({ title, order, ended, children, ...form }: Pro
   );
 }
 
-/** The tasks go on while the API is away, and one that another tab has dismissed has ended. */
+/** The tasks go on while the API is away, and a task that another tab has dismissed has ended. */
 async function reloaded(tasks: readonly ObjectTask[]): Promise<readonly ObjectTask[]> {
   try {
     const all = await listTasks();

@@ -1,4 +1,4 @@
-/** The table of devices, and the form that adds one. */
+/** The table of devices, and the form that adds a device. */
 
 import { useRef } from 'preact/hooks';
 import {
@@ -115,7 +115,10 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
   );
 }
 
-/** Without a mount point, it adds a folder for trials. Either way, the rebalance starts at once. */
+/**
+ * Without a mount point, the form adds a folder for trials. Either way, the rebalance starts at
+ * once.
+ */
 export function NewDevice({ cloud: { devices, machines } }: { readonly cloud: Health }) {
   const controller = machines.find((one) => one.controller)?.name ?? '';
   const isAlone = devices.every(({ node }) => node === controller);

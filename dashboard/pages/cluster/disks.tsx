@@ -61,7 +61,7 @@ export const diskColumns: readonly Column<Device>[] = [
 
 type JobRow = Job & { readonly id: string };
 
-/** A large cluster has thousands of idle jobs, so only the others are listed. */
+/** A large cluster has thousands of idle jobs, so only the other jobs are listed. */
 export function Jobs({ cloud: { jobs } }: { readonly cloud: Health }) {
   const words = p.cluster.jobs;
   const rows = jobs

@@ -22,7 +22,7 @@ export const showStartedPlan = (found: Plan): void =>
     </Dialog>,
   );
 
-/** The plan of a removal also says why the cloud needs those of the devices that work. */
+/** The plan of a removal also says why the cloud needs the `working` devices. */
 async function planWithNeed(request: RingRequest, working: readonly string[]): Promise<Plan> {
   const plan = await planOf(request);
   const need = working.length > 0 && (await planOf({ retire: working })).kept_because;

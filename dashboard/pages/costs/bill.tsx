@@ -21,7 +21,7 @@ export const draftActions = (id: string, project: Named): ActionList =>
 
 interface BillProps {
   readonly project: Named;
-  /** The present one first. */
+  /** The present month first. */
   readonly months: readonly string[];
 }
 

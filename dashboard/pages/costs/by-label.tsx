@@ -12,7 +12,7 @@ import { Groups } from './groups.tsx';
 
 export interface BreakdownProps {
   readonly months: readonly string[];
-  /** Undefined for all. */
+  /** Undefined for all projects. */
   readonly project: string | undefined;
 }
 

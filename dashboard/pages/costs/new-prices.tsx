@@ -1,4 +1,4 @@
-/** The form for a price book. A new one starts from the last one. */
+/** The form for a price book. A new price book starts from the last price book. */
 
 import { useSignal } from '@preact/signals';
 import { priceBooks, setPrices } from '../../api/usage/costs.ts';

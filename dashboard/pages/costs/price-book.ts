@@ -28,7 +28,7 @@ function firstOfMonth(ms: number, later: number): string {
   return first.toISOString().slice(0, 10);
 }
 
-/** It begins with a month, because a new price book resets free amounts and caps. */
+/** The price book begins with a month, because a new price book resets free amounts and caps. */
 export function proposedBook(last: BookContent | undefined, nowMs: number): BookContent {
   if (last === undefined)
     return { currency: 'EUR', valid_from: firstOfMonth(nowMs, 0), lines: usualLines };
@@ -36,7 +36,7 @@ export function proposedBook(last: BookContent | undefined, nowMs: number): Book
   return { ...withUsualLines(last), valid_from };
 }
 
-/** Adds the usual lines that it lacks, without a price. */
+/** Adds the usual lines that the price book lacks, without a price. */
 export function withUsualLines(book: BookContent): BookContent {
   const unpriced = usualLines.filter(({ name, kind, quantity }) =>
     book.lines.every(

@@ -1,7 +1,7 @@
 /** Sums and ordering of costs. */
 import type { Cost, MonthOfCosts, PriceBook } from '../../api/usage/prices.ts';
 
-/** `2026-01`, the present one first. */
+/** `2026-01`, the present month first. */
 export const monthsUntil = (now: Date, count: number): readonly string[] =>
   Array.from({ length: count }, (_, back) =>
     new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - back)).toISOString().slice(0, 7),
@@ -37,7 +37,7 @@ export function groupsIn(months: readonly MonthOfCosts[]): readonly string[] {
   });
 }
 
-/** The currency of the current price book, or else of the first future one. */
+/** The currency of the current price book, or else of the first future price book. */
 export const currencyIn = (
   books: readonly Pick<PriceBook, 'currency' | 'valid_from'>[],
   nowMs: number,

@@ -4,7 +4,7 @@ import type { StateKind } from '../../components/state.tsx';
 import type { Named } from '../../live/collection.ts';
 
 export interface Appliance extends Named {
-  /** Its translated type. */
+  /** The appliance's translated type. */
   readonly type: string;
   readonly icon: IconName;
   readonly href: string;

@@ -1,4 +1,4 @@
-/** The networks that the project can use, and the page of one. */
+/** The networks that the project can use, and the page of one network. */
 
 import { call } from '../../api/http.ts';
 import {

@@ -24,7 +24,7 @@ export function PlanOf({ plan, items }: PlanProps) {
   const apply = async () => {
     for (const change of changes) {
       await (change.isWanted ? connect : disconnect)(change.wire);
-      // An applied change leaves the plan, even if the next one fails.
+      // An applied change leaves the plan, even if the next change fails.
       plan.value = plan.value.filter((other) => other !== change);
     }
   };

@@ -11,7 +11,7 @@ export interface Item {
   readonly kind: 'router' | 'server' | 'network' | 'outside';
 }
 
-/** Undefined if the two cannot be connected. */
+/** Undefined if the two items cannot be connected. */
 export function connectionBetween(one: Item, other: Item): Connection | undefined {
   const isNet = ({ kind }: Item) => kind === 'network' || kind === 'outside';
   if (isNet(one) === isNet(other)) return undefined;
@@ -20,7 +20,7 @@ export function connectionBetween(one: Item, other: Item): Connection | undefine
   return { kind, of: of.id, network: network.id };
 }
 
-/** Toggles one connection. A new external gateway replaces the router's old one. */
+/** Toggles one connection. A new external gateway replaces the router's old gateway. */
 export function toggleConnection(
   plan: readonly Change[],
   present: readonly Connection[],

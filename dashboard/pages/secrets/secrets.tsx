@@ -56,7 +56,10 @@ export const Secrets = ({ id }: { readonly id: string | undefined }) => (
   </Page>
 );
 
-/** An image stays listed after its deletion, so only the server knows whether it needs the key. */
+/**
+ * An image stays listed after its deletion, so only the server knows whether the image needs the
+ * key.
+ */
 const isHeld = ({ users }: Secret): boolean => users.some(({ kind }) => kind !== 'images');
 
 function SecretDetails({ id }: { readonly id: string }) {

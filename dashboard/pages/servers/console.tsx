@@ -77,7 +77,9 @@ export function ServerConsole({ id, status, close }: ScreenProps) {
   );
 }
 
-/** The guest gets every key, including Tab. Releasing these three returns focus to the page. */
+/**
+ * The guest gets every key, including Tab. Releasing these three keys returns focus to the page.
+ */
 const keysOut: readonly string[] = ['Control', 'Alt', 'Shift'];
 const held = new Set<string>();
 

@@ -17,7 +17,7 @@ export const whyFailed = (server: Server): string =>
       ? quoted(server.fault.message)
       : w.home.failed;
 
-/** Links to the form for a new server, prefilled from the failed one. */
+/** Links to the form for a new server, prefilled from the failed server. */
 export function CreateAgain({ server }: { readonly server: Server }) {
   if (!may('servers')) return null;
   const { name, flavor } = server;

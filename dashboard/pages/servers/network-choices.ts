@@ -8,7 +8,7 @@ import { type Named, useCollection } from '../../live/collection.ts';
 
 export interface NetworkChoice extends Named {
   readonly detail: string | undefined;
-  /** The external network from which a server on it can get a floating IP. */
+  /** The external network from which a server on this network can get a floating IP. */
   readonly pool: string | undefined;
 }
 
@@ -28,7 +28,8 @@ export function useNetworkChoices(): readonly NetworkChoice[] | undefined {
         detail: isExternal ? p.servers.outer : undefined,
         // Without port security, a floating IP would open every port.
         pool: port_security_enabled ? pool : undefined,
-        // Any project can share a network with this one, unasked, so the automatic one comes first.
+        // Any project can share a network with this project, unasked, so the automatic network
+        // comes first.
         rank: pool ? 0 : shared && !isExternal ? 2 : 3,
       };
     });

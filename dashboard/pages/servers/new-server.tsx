@@ -50,10 +50,11 @@ const createSshGroup = (name: string) =>
   ].map((line) => line.split(' '));
 
 export function NewServer() {
-  // An administrator sees the images of every tenant, and must not boot one by default.
+  // An administrator sees the images of every tenant, and must not boot a tenant's image by
+  // default.
   const isForeign = ({ owner, visibility }: Image) =>
     visibility !== 'public' && owner !== currentSession.value?.project?.id;
-  // A snapshot has the data and the keys of its server, so it is no default either.
+  // A snapshot has the data and the keys of its server, so it is not a default either.
   const rank = (one: Image) => 2 * Number(isForeign(one)) + Number(isSnapshot(one));
   const active = useCollection(images)
     ?.filter(({ status, size }) => status === 'active' && size !== 0)
@@ -305,7 +306,7 @@ const isSnapshot = ({ instance_uuid }: Image): boolean => instance_uuid !== unde
 const among = (all: readonly Named[] | undefined, id: string | undefined): string =>
   (all?.find((one) => one.id === id) ?? all?.[0])?.id ?? '';
 
-/** A flavor without a disk size takes that of the image. */
+/** A flavor without a disk size takes the image's size. */
 const holds = ({ ram, disk }: Flavor, image: Image): boolean =>
   ram >= image.min_ram &&
   (disk === 0 || disk >= Math.max(image.min_disk, (image.virtual_size ?? 0) / 2 ** 30));

@@ -28,7 +28,7 @@ import { sizeIn } from '../../sizes.ts';
 import { askToDetach, isBootDevice } from '../volumes/detach.tsx';
 import { isLockedOut, takesVolumes } from './server-kinds.ts';
 
-/** If the server refuses the new volume, which is still empty, it is deleted again. */
+/** If the server refuses the new volume, which is still empty, the volume is deleted again. */
 async function addVolume(server: Server, name: string, gibs: number): Promise<void> {
   const id = await createVolume(name, gibs);
   try {

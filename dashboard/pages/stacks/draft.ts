@@ -5,7 +5,7 @@ export interface Draft {
   readonly template: string;
   readonly files: Readonly<Record<string, string>>;
   readonly environments: readonly string[];
-  /** Only edited values. The others use the template's defaults. */
+  /** Only edited values. The other parameters use the template's defaults. */
   readonly values: Readonly<Record<string, string>>;
 }
 
@@ -49,7 +49,7 @@ const isTemplate = ({ text }: Text): boolean => /^\s*"?heat_template_version"?\s
 const isEnvironment = ({ text }: Text): boolean =>
   /^"?(parameters|parameter_defaults|resource_registry)"?\s*:/m.test(text);
 
-/** Among files dropped together, the main template is the one that no other refers to. */
+/** Among files dropped together, the main template is the one that no other file refers to. */
 export function draftOf(all: readonly Text[], before: Draft): Draft {
   const templates = all.filter(isTemplate);
   const nameOf = ({ path }: Text): string => path.split('/').at(-1) ?? path;

@@ -30,7 +30,7 @@ const lists: Readonly<Record<string, Collection<Named>>> = {
 interface ParameterProps {
   readonly name: string;
   readonly of: Parameter;
-  /** Undefined until the user edits it. */
+  /** Undefined until the user edits the value. */
   readonly edited: string | undefined;
   readonly present: string | undefined;
   readonly set: (value: string) => void;

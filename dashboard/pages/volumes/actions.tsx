@@ -71,7 +71,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
       (deleted !== undefined || !isBoot) && {
         label: p.volumes.detach,
         icon: 'unlink',
-        // It would shut the server off.
+        // Detaching would shut the server off.
         disabled: server?.status === 'SUSPENDED',
         run: () =>
           deleted

@@ -42,7 +42,7 @@ interface RestorePoint {
   readonly kind: 'snapshot' | 'backup' | 'history';
   readonly name: string;
   readonly time: string;
-  /** What kind of point it is, in words. */
+  /** What kind of point this is, in words. */
   readonly detail?: string;
   readonly status: string;
   readonly actions: readonly Action[];

@@ -57,7 +57,7 @@ export function Volumes() {
   const load = async () => (ids.length === 0 ? null : await statisticsOf(ids, 'minutes'));
   const [found, source] = useLoaded(ids.join(), load, reloadMs.afterChange);
   usePolling(source, reloadMs.poll);
-  // The figures stay while those of other rows load.
+  // The figures stay while the figures of other rows load.
   const last = useRef(found);
   last.current = found ?? last.current;
   const figures = new Map(last.current?.statistics.map((one) => [one.volume_id, one]));

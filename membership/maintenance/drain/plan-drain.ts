@@ -1,5 +1,5 @@
 /**
- * Decides which machine is drained or gets its weights back, and each one's status. Pure.
+ * Decides which machine is drained or gets its weights back, and each machine's status. Pure.
  *
  * How to remove a machine depends on the other losses, so `machine-problems.ts` says that.
  */
@@ -19,7 +19,7 @@ export interface DrainDevice {
 export interface DrainMachine {
   readonly name: string;
   readonly isDown: boolean;
-  /** How long it has been down, or up. */
+  /** How long the machine has been down, or up. */
   readonly forMs: number;
   readonly devices: readonly DrainDevice[];
 }
@@ -29,7 +29,7 @@ export interface DrainInput {
   /** The former weights of drained devices. */
   readonly saved: Weights;
   readonly outOfService: string | undefined;
-  /** `held`: the operator has paused a change, or is undoing one. */
+  /** `held`: the operator has paused a change, or is undoing a change. */
   readonly ring: 'idle' | 'changing' | 'held';
   /** 0 disables drains. */
   readonly afterMs: number;

@@ -51,8 +51,8 @@ export class RollingUpgrade {
   }
 
   /**
-   * On a follower. The first upgraded member directs the rest, so that a release can correct the
-   * upgrade that leads to it.
+   * Runs on a follower. The first upgraded member directs the rest, so that a release can correct
+   * the upgrade that leads to it.
    */
   async takeOverFromOlder(): Promise<void> {
     const { shared, peers, leadership, isServing, context } = this.member;
@@ -78,7 +78,7 @@ export class RollingUpgrade {
     const outcome = await runStep(entry, this.cluster()).catch((error: unknown) => ({
       pending: asPending(error),
     }));
-    // The next controller may have advanced it.
+    // The next controller may have advanced the upgrade.
     if (!this.member.leadership.isLeading() || key !== this.keyOf(entry)) return;
     if ('next' in outcome) return this.save(outcome.next);
     this.current = { key, pending: outcome.pending.join('; ').slice(0, pendingCharactersMax) };

@@ -1,4 +1,7 @@
-/** Sends a release to every member and has each check it, before any member is changed. */
+/**
+ * Sends a release to every member and has each member check the release, before any member is
+ * changed.
+ */
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';

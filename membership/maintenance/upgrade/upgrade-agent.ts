@@ -16,7 +16,7 @@ export interface InstallState {
 }
 
 export interface UpgradeAgent {
-  /** Fetches and checks the release. Returns the version that a restart would run after it. */
+  /** Fetches and checks the release. Returns the version that a restart would run afterwards. */
   stage(release: Release | null, content?: AsyncIterable<Buffer>): Promise<string>;
   /** Whether the running program is the staged release. */
   runs(release: Release): Promise<boolean>;

@@ -1,11 +1,12 @@
 /**
- * The steps of a rolling upgrade, for each member in turn:
+ * The steps of a rolling upgrade, for one member at a time:
  *
- *  1. check: the cloud can do without it. A member that runs the release already is skipped.
- *  2. handover: it gives up the controller's role and the virtual IP.
- *  3. install: it installs and tests the release while the old program runs.
- *  4. restart: after steps 1 and 2 are confirmed again, it starts the installed program.
- *  5. verify: it has caught up, and the cloud has no new problem.
+ *  1. check: the cloud can do without the member. A member that runs the release already is
+ *     skipped.
+ *  2. handover: the member gives up the controller's role and the virtual IP.
+ *  3. install: the member installs and tests the release while the old program runs.
+ *  4. restart: after steps 1 and 2 are confirmed again, the member starts the installed program.
+ *  5. verify: the member has caught up, and the cloud has no new problem.
  */
 
 import type { Release } from '../../call-types.ts';
@@ -20,7 +21,7 @@ type Health = Pick<CloudStatus, 'healthy' | 'problems' | 'verification'> & {
 
 export interface UpgradeCluster {
   readonly controller: string;
-  /** The controller's. */
+  /** The controller's version. */
   readonly version: string;
   readonly members: readonly string[];
   isDown(member: string): boolean;
@@ -34,7 +35,10 @@ export interface UpgradeCluster {
 export type StepOutcome = { readonly next: UpgradeEntry } | { readonly pending: readonly string[] };
 
 const knownProblemsMax = 100;
-/** Among the known problems if nothing was lost at the start. Otherwise a loss may be old. */
+/**
+ * This mark is among the known problems if nothing was lost at the start. Otherwise a loss may be
+ * old.
+ */
 const verifiedMark = 'verified';
 
 /** Identifies a problem across polls, by its text without counts and times. */
@@ -116,7 +120,7 @@ function newProblems(status: Health, name: string, { knownProblems }: UpgradeEnt
   const state = status.machines.find((one) => one.name === name)?.state ?? 'down';
   if (state !== 'up') return [`${name} is ${state.replace('-', ' ')}`];
   if (status.healthy) return [];
-  // Too many problems to tell the new ones.
+  // There are too many known problems to recognize new ones.
   if (knownProblems.length === knownProblemsMax) return [];
   const isOld = (problem: string) =>
     knownProblems.includes(problemKey(problem)) ||

@@ -7,7 +7,7 @@ import { type MemberEntry, withAddress } from '../../record/cluster-record.ts';
 
 interface Stated {
   readonly address: BaseAddress;
-  /** The address in the record at that time. */
+  /** The address that the record had when the member stated the new address. */
   readonly replaces: BaseAddress;
 }
 
@@ -26,7 +26,7 @@ export class AddressBook {
 
   /**
    * The moved entries that the controller can record. The ring tells machines apart by address, so
-   * one that another member still has in the record must wait.
+   * a move to an address that another member still has in the record must wait.
    */
   findMoves(
     members: readonly MemberEntry[],
@@ -45,7 +45,7 @@ export class AddressBook {
     }
   }
 
-  /** The entries at their current addresses. One that has not moved is returned itself. */
+  /** The entries at their current addresses. An entry that has not moved is returned itself. */
   locate(members: readonly MemberEntry[]): MemberEntry[] {
     return members.map((entry) => {
       if (entry.id === this.self.id) return withAddress(entry, this.self);

@@ -31,14 +31,17 @@ type Statement = Static<typeof Statement>;
 const protocol = 'addresses-1';
 const roundMs = 1_000;
 const searchBackoff = { firstMs: roundMs, maxMs: 15_000 };
-/** Anyone on the link can send beacons, and each costs a connection: per round, and at a time. */
+/**
+ * Anyone on the link can send beacons, and each costs a connection. This limit applies both per
+ * round and at any one time.
+ */
 const beaconsMax = 64;
 
 export class AddressExchange {
   private readonly core: MemberCore;
   private readonly transport: MeshTransport;
   private readonly beacon: Beacon | undefined;
-  /** The names of the members that have another address for this one. */
+  /** The names of the members that have another address for this member. */
   private readonly misinformed = new Set<string>();
   private readonly triedHints = new Set<string>();
   /** The IDs of the members whose old address is being probed. */
@@ -186,7 +189,7 @@ export class AddressExchange {
     return `${JSON.stringify(statement)}\n`;
   }
 
-  /** Undefined if none arrives in time. */
+  /** Undefined if no statement arrives in time. */
   private async readStatement(socket: Duplex): Promise<Statement | undefined> {
     const { clock, settings } = this.core;
     const arrival = new Promise<string | undefined>((resolve) => {

@@ -1,6 +1,7 @@
 /**
  * A multicast datagram by which a member that misses another says where it is
- * (docs/formats/member-calls.md). It holds no secret, and a receiver takes it only as a hint.
+ * (docs/formats/member-calls.md). The datagram holds no secret, and a receiver takes it only as a
+ * hint.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
@@ -12,7 +13,7 @@ import type { Member } from '../member.ts';
 export type BeaconListener = (id: string, address: BaseAddress) => void;
 
 export interface Beacon {
-  /** Sends one announcement, and listens for those of others until `close`. */
+  /** Sends one announcement, and listens for the announcements of other members until `close`. */
   announce(onHeard: BeaconListener): Promise<void>;
   close(): void;
 }

@@ -14,7 +14,9 @@ type Call = [name: string, ...Parameters<ControlHandler>];
 
 interface RouterCalls {
   call(...call: Call): Promise<unknown>;
-  /** The argument `file` names a file of the caller's machine, with this content. */
+  /**
+   * The argument `file` names a file on the caller's machine, and `content` is that file's content.
+   */
   callWithFile(content: AsyncIterable<Buffer>, ...call: Call): Promise<unknown>;
 }
 
@@ -35,9 +37,9 @@ const chunkBytes = 256 * 1024;
 const needsController = (name: string) => controllerCalls.has(name) || name in backupCallTable;
 
 export class CallRouter<Handlers> {
-  /** These run where they are typed. */
+  /** These handlers run on the member where the command is typed. */
   readonly here: Partial<Handlers> = {};
-  /** These run in the controller's data plane. */
+  /** These handlers run in the controller's data plane. */
   readonly atController: Partial<Handlers> = {};
   private readonly parts: RouterParts<Handlers>;
 

@@ -1,6 +1,6 @@
 /**
- * Which member coordinates repair, collects garbage and applies lifecycle rules: the controller,
- * or after a minute without one, the first fit member. The work is idempotent, so two members
+ * Which member coordinates repair, collects garbage and applies lifecycle rules: the controller, or
+ * after a minute without a controller, the first fit member. The work is idempotent, so two members
  * that disagree for a moment only waste effort.
  */
 import type { MemberCore } from '../member-core.ts';

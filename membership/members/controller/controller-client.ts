@@ -1,6 +1,6 @@
 /**
- * How a member reaches the controller. Each request first probes it, so a request that has to
- * wait has not been sent yet.
+ * How a member reaches the controller. Each request first probes the controller, so a request that
+ * has to wait has not been sent yet.
  */
 
 import type { Duplex } from 'node:stream';

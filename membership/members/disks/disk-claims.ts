@@ -1,7 +1,7 @@
 /**
- * Which member has which disk. A member claims each disk that it holds and that the record does not
- * give it, or gives it with another mark. Every member routes requests by the claims at once, since
- * a controller may need those disks to start. The controller then records them. Pure.
+ * Which member has which disk. A member claims each disk that it holds, unless the record already
+ * gives it that disk with the same mark. Every member routes requests by the claims at once, since
+ * a controller may need those disks to start. The controller then records the claims. Pure.
  */
 import {
   type ClusterRecord,
@@ -18,11 +18,11 @@ export interface DiskClaim extends Pick<MemberDevice, 'id' | 'sizeBytes'> {
 /** Both lists are empty while the record is right. */
 export interface DiskReport {
   readonly claims: readonly DiskClaim[];
-  /** Its own devices that another member claims, and whose disks it does not hold. */
+  /** The member's devices that another member claims, and whose disks this member does not hold. */
   readonly released: readonly number[];
 }
 
-/** By member. One that is unreachable has none. */
+/** By member. An unreachable member has no report. */
 export type DiskReports = ReadonlyMap<string, DiskReport>;
 
 const formerMarksMax = 8;

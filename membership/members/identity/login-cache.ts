@@ -17,7 +17,7 @@ export interface Login {
 export interface LoginParts {
   readonly key: Buffer;
   readonly identity: Pick<ObjectIdentity, 'validateToken'>;
-  /** The controller; only `soon` waits for one. */
+  /** The controller; only `soon` waits for a controller. */
   now(): Promise<Pick<IdentitySource, 'logIn'>>;
   soon(): Promise<Pick<IdentitySource, 'logIn'>>;
   broadcast(login: Login): void;

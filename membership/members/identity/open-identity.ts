@@ -31,7 +31,7 @@ interface IdentityCalls extends Pick<IdentityReplica, 'receive'> {
 
 export interface MemberIdentity {
   readonly replica: IdentityReplica;
-  /** Replaces a damaged file with another member's. */
+  /** Replaces a damaged file with another member's copy. */
   repair(): Promise<void>;
 }
 
@@ -91,7 +91,7 @@ export function openIdentity({
       ),
   });
   mesh.offer<IdentityCalls>('identity', {
-    // The version is read first, because the file may be newer than it, but not older.
+    // The version is read first, because the file may be newer than the version, but not older.
     read: async (known) =>
       store.version.term === 0
         ? undefined

@@ -50,7 +50,7 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
     core.log.warn({ member: predecessor.name }, 'removed a member that returned without its data');
   }
   const isSameMachine = (one: MemberEntry) => one.id === id || joinAddress(one) === address;
-  // An earlier attempt of this machine holds nothing yet, and is replaced.
+  // The entry of this machine's earlier attempt holds nothing yet, and is replaced.
   const others = core.record.value.members.filter(
     (one) => one.state !== 'joining' || !isSameMachine(one),
   );
@@ -88,7 +88,7 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   secrets.use(secret, address);
   const devices = place?.devices ?? newDevices(parts, application);
   const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced };
-  // The operator has formed the ring of a cloud with storage nodes, so it stays as it is.
+  // The operator has formed the ring of a cloud with storage nodes, so that ring stays unchanged.
   const kept = others.map((one, at) => (isPlaced && at === 0 ? { ...one, isPlaced } : one));
   await core.commit((record) => ({ ...record, members: [...kept, entry] }));
   core.log.info({ member: name, host }, 'admitted a member');
@@ -118,7 +118,8 @@ async function checkPlace(
 }
 
 function newDevices({ core, data }: AdmissionParts, { id, deviceBytes }: JoinRequest) {
-  // This request may be a late duplicate, and the machine may already use the IDs of the first.
+  // This request may be a late duplicate, and the machine may already use the IDs of the first
+  // request.
   const earlier = core.record.value.members.find((one) => one.id === id)?.devices ?? [];
   const ids =
     earlier.length === deviceBytes.length

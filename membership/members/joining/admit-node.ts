@@ -13,7 +13,7 @@ export const refuse = (why: string) => new Failure('denied', 'not-admitted', why
 const storageNodesOf = ({ nodes, members = [] }: ClusterMap) =>
   nodes.filter((node) => node.fingerprint && !members.some(({ name }) => name === node.name));
 
-/** Its place in the ring, which does not change. */
+/** The node's place in the ring, which does not change. */
 export async function placeOfNode(
   membership: Pick<Membership, 'map' | 'view' | 'devices'>,
   { name, deviceBytes }: Pick<JoinRequest, 'name' | 'deviceBytes'>,
@@ -40,7 +40,9 @@ export async function placeOfNode(
   return { zone: first.zone, region: first.region, devices };
 }
 
-/** The ring would count the two as separate machines, and could give both a replica. */
+/**
+ * The ring would count the member and the node as separate machines, and could give both a replica.
+ */
 export function refuseHostOfNode(map: ClusterMap, host: string): void {
   const node = storageNodesOf(map).find((one) => one.host === host);
   // Machines on the loopback interface are simulated.

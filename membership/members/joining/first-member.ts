@@ -17,7 +17,7 @@ import { saveCopyVersion } from '../member-store.ts';
 import { SharedFiles } from '../shared-files.ts';
 import { nameFromHost, unusedName } from './join-request.ts';
 
-/** A member has one compute host, so the servers of a second would be left behind. */
+/** A member has one compute host, so the servers of a second host would be left behind. */
 export function checkFirstMember(computeHosts: number): void {
   if (computeHosts === 1) return;
   const message =

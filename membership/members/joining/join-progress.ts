@@ -12,7 +12,7 @@ export interface ProgressParts {
   readonly controller: ControllerClient;
   readonly joinSteps: readonly (() => Promise<string | undefined>)[];
   hasRoles(): boolean;
-  /** Both are called on the controller. */
+  /** Both methods are called on the controller. */
   ring(): CloudStatus['ring'];
   isRingBlocked(): boolean;
 }
@@ -32,7 +32,8 @@ export function whyNotJoined(
   if (entry?.state !== 'active') return 'it is not an active member';
   const { replicaCount } = membership.map.ring;
   if (replicaCount < 2) return 'the data has only one replica';
-  // No member may stop yet. One that is not ready halts a rollout, and leaves the others to serve.
+  // No member may stop yet. A member that is not ready halts a rollout, and leaves the others to
+  // serve.
   const isNewest = record.value.members.at(-1)?.id === entry.id;
   if (replicaCount < 3 && isNewest && ['running', 'paused'].includes(change.progress().state))
     return 'the data has only two replicas';

@@ -54,7 +54,7 @@ export async function askPeer(
   }
 }
 
-/** Passes the liveness check, and fails every other. Only this machine is told the cause. */
+/** Passes the liveness check, and fails every other check. Only this machine is told the cause. */
 export async function listenWhileWaiting(
   net: Net,
   address: PortAddress,

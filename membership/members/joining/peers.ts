@@ -1,9 +1,10 @@
 /**
- * How the machines of `cloud.peers` form a cluster without an operator (../DESIGN.md). One with an
- * empty data folder asks all others for a signed statement, until it can act:
+ * How the machines of `cloud.peers` form a cluster without an operator (../DESIGN.md). A machine
+ * with an empty data folder asks all others for a signed statement, until it can act:
  *
- * 1. If any peer has a cloud, it joins that.
- * 2. If it is the first peer, and every other one states that it is empty, it founds the cloud.
+ * 1. If any peer has a cloud, the machine joins that cloud.
+ * 2. If the machine is the first peer, and every other peer states that it is empty, it founds the
+ *    cloud.
  *
  * Invariant: silence never counts as empty, so a first peer that lost its disk founds no second
  * cloud.
@@ -56,7 +57,7 @@ export function findPeers(
   return { all, self, secret: () => readPeerSecret(peerSecretFile) };
 }
 
-/** It covers the host, because a stale DNS record can lead to another peer. */
+/** The signature covers the host, because a stale DNS record can lead to another peer. */
 const signatureOf = (
   secret: string,
   nonce: string,
@@ -87,7 +88,7 @@ const roundMs = 1_000;
 /** The start of a machine that has no cloud yet. */
 export class PeerMeeting {
   state: PeerState = { state: 'empty', authority: null };
-  /** What it is waiting for. */
+  /** What the machine is waiting for. */
   step = 'asking the peers';
   private readonly parts: MeetingParts;
   /** The latest lines, so that a long wait does not fill the log. */

@@ -96,7 +96,7 @@ export class ReturningMembers {
     }
     const untilUs = core.clock.latestUs() + tokenLifeUs;
     this.taken.set(member.id, { address: joinAddress(request), untilUs });
-    // It knows no current address yet, so this member calls first.
+    // The returning machine knows no current address yet, so this member calls first.
     core.addresses.learn(member, { host: request.host, portBase: request.portBase });
     core.updateMesh();
     core.log.warn({ member: member.name, host: request.host }, 'a member returns with its disks');

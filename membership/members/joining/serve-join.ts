@@ -17,7 +17,7 @@ export interface JoinParts {
   readonly clock: Clock;
   readonly secrets: JoinSecrets;
   readonly log: Logger;
-  /** `ownHost` is the address at which the machine reached this one. */
+  /** `ownHost` is the address at which the machine reached this member. */
   admit(application: JoinRequest, ownHost: string): Promise<JoinResponse>;
   /** Absent on a machine that is not a member yet. */
   readonly returning: ReturningParts | undefined;

@@ -1,5 +1,5 @@
 /**
- * Fails the health check of a member that reaches fewer replicas than another.
+ * Fails the health check of a member that reaches fewer replicas than another member.
  *
  * A member with links to a majority can still lack the quorum of a partition: with three replicas,
  * a broken link and a member that is down or being refilled are enough. Device requests take no
@@ -18,7 +18,7 @@ export interface ReachParts {
   /** The direct connections. */
   readonly peers: ReadonlyMap<string, { readonly answeredMs: number; readonly steadyMs: number }>;
   verdict(): Verdict;
-  /** This member's own. */
+  /** This member's own devices. */
   devices(): Iterable<{ status(): Promise<Pick<DeviceStatus, 'refilling'>> }>;
 }
 
@@ -30,7 +30,7 @@ const inspectEveryMs = 500;
 
 export class Reach {
   private readonly parts: ReachParts;
-  /** By member: how many others it has been hearing steadily. */
+  /** By member: how many other members that member has been hearing steadily. */
   private readonly reported = new Map<string, { count: number; sentMs: number }>();
   private readonly refilling = new Set<string>();
   private isRefilling = false;

@@ -1,4 +1,6 @@
-/** Which member should be the next controller. Pure, so that all members name the same one. */
+/**
+ * Which member should be the next controller. Pure, so that all members name the same successor.
+ */
 import { isOlder } from '../../version.ts';
 import { brokenLinksOf, findMember, type Verdict } from './verdict.ts';
 

@@ -7,28 +7,28 @@ import { type Electorate, isQuorum } from '../../record/replicated-record.ts';
 /** What a running member says about itself. */
 export interface MemberReport {
   readonly name: string;
-  /** The members that do not answer its direct heartbeats. */
+  /** The members that do not answer the reporting member's direct heartbeats. */
   readonly misses: readonly string[];
   readonly version?: string;
   readonly isLeading: boolean;
-  /** Why it cannot serve clients. */
+  /** Why the member cannot serve clients. */
   readonly problem?: string;
 }
 
 /**
- * `down`: no member reaches it. `cut-off`: it runs, but has links to no majority. `unfit`: it has
- * them, but cannot serve.
+ * `down`: no member reaches this member. `cut-off`: the member runs, but has no links to a
+ * majority. `unfit`: the member has those links, but cannot serve.
  */
 export type MemberState = 'fit' | 'unfit' | 'cut-off' | 'down';
 
 export interface MemberVerdict {
   readonly name: string;
   readonly state: MemberState;
-  /** The other members with which it has a direct connection in both directions. */
+  /** The other members with which this member has a direct connection in both directions. */
   readonly links: readonly string[];
   readonly isLeading: boolean;
   readonly isLeaving: boolean;
-  /** Empty if it is unknown, which counts as the oldest. */
+  /** Empty if the version is unknown, which counts as the oldest release. */
   readonly version: string;
 }
 
@@ -39,14 +39,17 @@ export interface Verdict {
   /** In order of joining. */
   readonly members: readonly MemberVerdict[];
   readonly electorate: Electorate;
-  /** Between members that both run. */
+  /** The broken links between members that both run. */
   readonly brokenLinks: readonly Link[];
 }
 
 export interface VerdictInput {
   readonly members: readonly { readonly name: string; readonly state: string }[];
   readonly electorate: Electorate;
-  /** Of this member, of those that it reaches, and of those that they reach. */
+  /**
+   * The reports of this member, of the members that it reaches, and of the members that those
+   * reach.
+   */
   readonly reports: ReadonlyMap<string, MemberReport>;
 }
 
@@ -100,8 +103,8 @@ export const findLeader = (verdict: Verdict): MemberVerdict | undefined =>
   verdict.members.find(({ name, isLeading }) => isLeading && isConnected(verdict, name));
 
 /**
- * A third member through which two connected members can talk. Their majorities overlap, so there
- * is one. A member that is cut off gets none, because it cannot reach the devices either.
+ * A third member through which two connected members can talk. Their majorities overlap, so such a
+ * member exists. A member that is cut off gets none, because it cannot reach the devices either.
  */
 export function findIntermediary(verdict: Verdict, [from, to]: Link): string | undefined {
   if (!isConnected(verdict, from) || !isConnected(verdict, to)) return undefined;

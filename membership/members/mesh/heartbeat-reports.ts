@@ -3,12 +3,12 @@
 export interface HeartbeatReport<Report> {
   /**
    * The value for an answer to `caller`. It is compared as JSON and sent when that has changed, so
-   * it has no map or set, and should not change in an idle cluster.
+   * it must contain no map or set, and should not change in an idle cluster.
    */
   write(caller: string): Report;
   /**
-   * Called for each answer of `member`. The report is undefined if its release does not send it.
-   * `sentMs` is the monotonic time at which the heartbeat was sent.
+   * Called for each answer of `member`. The report is undefined if that member's release does not
+   * send the report. `sentMs` is the monotonic time at which the heartbeat was sent.
    */
   read(member: string, report: Report | undefined, sentMs: number): void;
   /** While true, heartbeats keep their full pace in an idle cluster. */

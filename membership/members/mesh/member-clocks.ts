@@ -105,7 +105,10 @@ export class MemberClocks implements ClusterClocks {
     if (isFirst) this.compare();
   }
 
-  /** An idle member compares rarely. A clock that disagrees with another ends its rest at once. */
+  /**
+   * An idle member compares rarely. A clock that disagrees with another ends the idle period at
+   * once.
+   */
   private watched(reading: ClockReading): ClockReading {
     const { wallUs, exactUs, history } = reading;
     const { machine, toleranceUs } = this.keeper;

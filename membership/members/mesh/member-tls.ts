@@ -69,7 +69,10 @@ function memberIdOf(socket: TLSSocket): string | undefined {
   return /^([0-9a-f]+)\.member$/.exec(String(socket.getPeerCertificate().subject?.CN))?.[1];
 }
 
-/** The caller names the protocol in one line, and the member accepts it with an empty one. */
+/**
+ * The caller names the protocol in one line, and the member accepts the protocol with an empty
+ * line.
+ */
 function dialMember(
   member: Member,
   protocol: string,

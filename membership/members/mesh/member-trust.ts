@@ -1,6 +1,6 @@
 /**
  * A member's part in a rotation of the CA, and the revocation of removed members' certificates.
- * Members sign their own certificates, so each lists them in the cluster record.
+ * Members sign their own certificates, so each lists its certificates in the cluster record.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure } from '#common';
@@ -44,7 +44,7 @@ export class MemberTrust {
     });
   }
 
-  /** All members, this one last. */
+  /** All members, with this member last. */
   machines(): RotatedMachine[] {
     const { mesh } = this.parts.core;
     const others = mesh.list().filter(({ name }) => name !== mesh.self.name);

@@ -80,7 +80,7 @@ export class Mesh implements Peers {
     return this.others.get(name)?.last ?? this.detours.get(name)?.peer.last;
   }
 
-  /** The refusals of the running members whose release cannot run beside this one. */
+  /** The refusals of the running members whose release cannot run beside this member's release. */
   mismatches(): Failure[] {
     return [...this.others.values()].flatMap(({ mismatch }) => mismatch ?? []);
   }

@@ -40,21 +40,24 @@ export const quietMsMax = 3 * heartbeatMs;
 
 export class Peer {
   readonly member: Member;
-  /** The latest answer, while it is reachable. */
+  /** The latest answer, while the peer is reachable. */
   last: Heartbeat | undefined;
-  /** When it became reachable or unreachable. */
+  /** When the peer became reachable or unreachable. */
   sinceUs: number;
-  /** When it last answered a heartbeat, and since when it has done so without a gap. */
+  /** When the peer last answered a heartbeat, and since when it has done so without a gap. */
   answeredMs = Number.NEGATIVE_INFINITY;
   steadyMs = 0;
-  /** Set while its release cannot run beside this one. It then counts as unreachable. */
+  /**
+   * Set while the peer's release cannot run beside this member's release. The peer then counts as
+   * unreachable.
+   */
   mismatch: Failure | undefined;
   private readonly parts: PeerParts;
   private readonly sockets = new Set<Duplex>();
   private root: PeerRoot | undefined;
   private ask: (() => Promise<Heartbeat | undefined>) | undefined;
   private timer: Timer;
-  /** Counted in ticks, so that a pause of this process does not look like the other's death. */
+  /** Counted in ticks, so that a pause of this process does not look like the peer's death. */
   private silentMs = 0;
   private why = 'it has not answered yet';
   private isConnecting = false;

@@ -2,8 +2,8 @@
  * An answer to a heartbeat that differs from the previous one only by the time is sent as that time
  * alone (docs/formats/member-calls.md).
  *
- * Each connection has its own writer and reader. It delivers every answer in order or ends, and
- * its first answer is whole, so the reader never completes one from a stale report.
+ * Each connection has its own writer and reader. A connection delivers every answer in order or
+ * ends, and its first answer is whole, so the reader never completes an answer from a stale report.
  */
 import { deserialize, serialize } from 'node:v8';
 import { assert } from '#common';

@@ -1,6 +1,7 @@
 /**
  * Carries invalidations of cached accounts and containers between members, so that a change applies
- * on all of them when it is acknowledged. Also asks the others what they admitted under a quota.
+ * on all members when the change is acknowledged. Also asks the others what they admitted under a
+ * quota.
  */
 
 import { messageOf } from '#common';

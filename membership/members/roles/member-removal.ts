@@ -8,7 +8,7 @@ import { stateIn } from '../liveness/verdict.ts';
 import type { MemberContext } from '../member-interfaces.ts';
 
 interface RemovalCalls {
-  /** Returns the ID of the first one that must stay open. */
+  /** Returns the ID of the first volume that must stay open. */
   closeLocalVolumes(): Promise<string | undefined>;
 }
 

@@ -5,7 +5,7 @@ import type { AccessRow } from '#proxy';
 import type { BucketCallParts } from './bucket-call-parts.ts';
 import { findAuthorized, findBucket } from './bucket-calls.ts';
 
-/** One more than `bucketAccess` examines, so that it notices an incomplete list. */
+/** One user more than `bucketAccess` examines, so that it notices an incomplete list. */
 const usersMax = 1_001;
 
 export function accessCalls(parts: BucketCallParts): Handlers<'access-'> {

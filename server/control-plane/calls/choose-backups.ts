@@ -10,7 +10,7 @@ import { parseSchedule, planPruning } from '#core/volume';
 
 type Lister = Pick<BackupCalls, 'list'>;
 
-/** `given` is VOLUME or VOLUME/BACKUP, each an ID or a name. Fails if there is none. */
+/** `given` is VOLUME or VOLUME/BACKUP, each an ID or a name. Fails if there is no such backup. */
 export async function findBackups(
   backups: Lister,
   place: BackupPlace,
@@ -19,7 +19,7 @@ export async function findBackups(
   return (await match(backups, place, given)).found;
 }
 
-/** Unless `isExact`, a volume alone stands for its newest backup, even a damaged one. */
+/** Unless `isExact`, a volume alone stands for its newest backup, even a damaged backup. */
 export async function getBackup(
   backups: Lister,
   place: BackupPlace,
@@ -77,8 +77,9 @@ async function match(backups: Lister, place: BackupPlace, given: string | undefi
 }
 
 /**
- * For the backups of one volume. The newest stays, as do those that are not complete. A backup with
- * damaged data takes the place of no sound one, and goes only once a sound one has followed it.
+ * For the backups of one volume. The newest backup stays, as do backups that are not complete. A
+ * backup with damaged data does not take the place of a sound backup, and is deleted only once a
+ * sound backup has followed it.
  */
 export function planBackupPruning(
   listed: readonly ListedBackup[],

@@ -17,7 +17,10 @@ export interface CredentialParts extends BucketCallParts {
   volumes(): VolumeCredentials;
 }
 
-/** What others depend on, and a hand-over therefore moves unless it names credentials. */
+/**
+ * The kinds that other people depend on. A hand-over therefore moves these kinds, unless it names
+ * credentials.
+ */
 const lasting: readonly CredentialKind[] = ['export', 'temporary-url-key', 'share-link'];
 
 export function credentialCalls(parts: CredentialParts): Handlers<'credential-'> {

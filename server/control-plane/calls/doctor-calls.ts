@@ -9,7 +9,7 @@ import {
 import type { InvalidDocumentReport } from '#core/control/calls/call-results';
 import type { Handlers } from '#core/control/calls/call-table';
 
-/** Per source, and as many warnings. */
+/** The limit is per source, and applies to warnings too. */
 export const invalidDocumentsMax = 100;
 export const scanMsMax = 60_000;
 

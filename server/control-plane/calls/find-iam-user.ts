@@ -16,7 +16,10 @@ interface Parts {
 export const projectsPageMax = 500;
 const readsInFlightMax = 16;
 
-/** Undefined also if a Keystone user has that name. Without a project, it reads every project. */
+/**
+ * Undefined also if a Keystone user has that name. Without a project, the search reads every
+ * project.
+ */
 export async function findIamUser(
   { identity: { operator }, objects: { iamUsers } }: Parts,
   reference: string,

@@ -32,7 +32,10 @@ export async function checkNameFree(
   );
 }
 
-/** Which volumes a name may mean. With `any`, a deleted one only if no present one has the name. */
+/**
+ * Which volumes a name may mean. With `any`, a deleted volume matches only if no present volume has
+ * the name.
+ */
 type Among = 'present' | 'deleted' | 'any';
 
 export async function findVolume(
@@ -160,7 +163,10 @@ export async function volumeSummaryOf(
   };
 }
 
-/** Records a volume that the engine has just created. After a crash, the next start does. */
+/**
+ * Records a volume that the engine has just created. After a crash, the next start records the
+ * volume.
+ */
 export async function recordNew(
   parts: VolumeCallParts,
   { id }: { readonly id: string },
@@ -187,7 +193,7 @@ export async function adminProjectOf(
 ): Promise<string> {
   const access = await parts.identity.s3Secret(parts.admin.accessKey);
   if (access?.scope.kind === 'project') return access.scope.id;
-  // The first key finds a renamed project, but it may have been deleted.
+  // The first key finds a renamed project, but the key may have been deleted.
   const { project } = parts.admin;
   const id = await parts.identity.projectId(project);
   if (id !== undefined) return id;

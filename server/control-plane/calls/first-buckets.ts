@@ -39,7 +39,8 @@ export async function createBuckets(
       await parts.objects.containers.create(spec);
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      // A cloud that has data must start without the bucket. `up` names those that are missing.
+      // A cloud that has data must start without the bucket. `up` names the buckets that are
+      // missing.
       if (error.code !== 'container-exists' && pending.includes(name)) throw error;
     }
   }

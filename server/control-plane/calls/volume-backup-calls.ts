@@ -95,7 +95,10 @@ export function volumeBackupCalls(
   };
 }
 
-/** A series that an earlier release began without one goes on, since a timer may be running it. */
+/**
+ * A series that an earlier release began without a passphrase continues, since a timer may be
+ * running it.
+ */
 export function refuseNewWithoutPassphrase(volume: string, earlier: readonly ListedBackup[]): void {
   const last = earlier.findLast(({ backup, state }) => state === 'complete' && !isOfCinder(backup));
   if (last?.keyId !== undefined && last.hasPassphrase !== true) return;

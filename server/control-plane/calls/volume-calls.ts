@@ -40,7 +40,7 @@ export function volumeCalls(parts: SourceParts): Handlers<'volume-' | 'tenant-vo
         return await recordNew(parts, created, request.export, schedule);
       });
     },
-    // Without arguments it lists the admin project with its root disks.
+    // Without arguments the call lists the admin project with its root disks.
     'volume-list': async ({ project, projects = false, rootDisks = true }) => {
       const one = () => (project ? projectIdOf(parts, project) : adminProjectOf(parts));
       const projectId = projects && project === undefined ? undefined : await one();

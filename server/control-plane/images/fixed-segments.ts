@@ -10,9 +10,9 @@ import { type AssembleOptions, openSegments } from '#objects/reading';
 type Service = AssembleOptions['service'];
 
 export interface FixedSegments {
-  /** Of the manifest, and of the name and ETag of each object that it leads to. */
+  /** A digest of the manifest, and of the name and ETag of each object that it leads to. */
   readonly digest: string;
-  /** Reads the manifest from these objects only, and fails if one has changed. */
+  /** Reads the manifest from these objects only, and fails if one of them has changed. */
   readonly options: AssembleOptions;
 }
 

@@ -70,7 +70,7 @@ export async function openImages(
   return images;
 }
 
-/** Read-only backing volumes. They have their content's ID, so a partial one is found again. */
+/** Read-only backing volumes. They have their content's ID, so a partial volume is found again. */
 function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes {
   const find = (name: string) => volumes.find(project, name);
   return {

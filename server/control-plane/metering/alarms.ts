@@ -61,7 +61,9 @@ const readingsOf = (measures: Measures): AlarmMeasures => ({
 const answerTimeoutMs = 30_000;
 const signals = `${metadataAddress}/signals/`;
 
-/** This cloud's URLs are called in-process. Others must be public or allowed by the operator. */
+/**
+ * This cloud's URLs are called in-process. Other URLs must be public or allowed by the operator.
+ */
 function actionsBy(
   { endpoints, ask, takeSignal, outgoing }: AlarmParts,
   { settings }: ServerContext,

@@ -60,7 +60,7 @@ export async function openNetworks(
   meterNetworks(networks, context.metrics);
   const admin = await parts.identity.projectId('admin');
   if (settings.externalNetwork && admin !== undefined) {
-    // A process that cannot run networks must not take a range from one that can.
+    // A process that cannot run networks must not take a range from a process that can.
     const claims =
       settings.backend === 'auto' && findNetworkObstacle() === undefined ? opened : undefined;
     const leg = await networks.hostAddress();

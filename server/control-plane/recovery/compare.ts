@@ -1,4 +1,6 @@
-/** Compares each service with the storage. A comparison may repair what the next one reads. */
+/**
+ * Compares each service with the storage. A comparison may repair what the next comparison reads.
+ */
 
 import type { Images } from '#cloud/image';
 import { isFailure } from '#common';
@@ -25,7 +27,7 @@ export interface CompareSources {
   readonly gateway: GatewayCalls;
   readonly objects: ObjectStore;
   readonly tables: Rows;
-  /** Fails while one of them is enabled and not running. */
+  /** Fails while one of these services is enabled and not running. */
   services(): ComparedServices;
 }
 

@@ -35,7 +35,7 @@ export async function followRevocations(
 ): Promise<void> {
   let replayedUs: number | undefined;
   const work = async (): Promise<void> => {
-    // Until then it is unknown whether the database was restored.
+    // Until the check has run, it is unknown whether the database was restored.
     if (!restore.isChecked) return;
     const sinceUs = (await restore.recovery())?.sinceUs;
     if (sinceUs !== undefined && sinceUs !== replayedUs) await revocations.replay();

@@ -27,7 +27,7 @@ export const open: OpenService<'network'> = async (parts) => {
     isMeasured: settings.metering.sweepSeconds > 0,
   });
   outside.follow(opened);
-  // The API rejects new ones, so `status` looks only until none is left.
+  // The API rejects new offenders, so `status` looks only until no offender is left.
   let offenders = await networks.offenders();
   for (const { id, problem } of offenders) log.warn({ resource: id }, problem);
   const foreignProblems = async () => {

@@ -4,9 +4,12 @@ import type { OpenService, ServiceName } from './service.ts';
 
 export interface ServiceEntry<Name extends ServiceName = ServiceName> {
   load(): Promise<{ open: OpenService<Name> }>;
-  /** Services without which it is not opened. It may use any other through `find` and `get`. */
+  /**
+   * Services without which this service is not opened. It may use any other service through `find`
+   * and `get`.
+   */
   readonly needs?: readonly ServiceName[];
-  /** It also runs with `--only storage`. */
+  /** The service also runs with `--only storage`. */
   readonly inStorage?: true;
   /** Path prefixes on the API port. */
   readonly paths?: readonly string[];
@@ -22,7 +25,7 @@ const named = (prefix: string, ...verbs: string[]) => verbs.map((verb) => `${pre
 export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> } = {
   'key-manager': {
     load: () => import('./key-manager.ts'),
-    // It keeps the keys of encrypted volumes.
+    // The key manager keeps the keys of encrypted volumes.
     inStorage: true,
     paths: ['/key-manager'],
     policies: ['secret'],

@@ -23,7 +23,7 @@ import type { ControlCore } from '../core.ts';
 import type { Billing } from '../metering/billing.ts';
 import type { ObjectTraffic } from '../metering/traffic.ts';
 
-/** What each service offers to those that are opened after it. */
+/** What each service offers to the services that are opened after it. */
 export interface ServiceExports {
   readonly 'key-manager': Secrets & { readonly keyCopies: StoredKeys };
   readonly image: Images;
@@ -53,7 +53,7 @@ export interface ServiceExports {
 export type ServiceName = keyof ServiceExports;
 
 export interface OtherServices {
-  /** False for those that `--only storage` leaves out. */
+  /** False for the services that `--only storage` leaves out. */
   isEnabled(name: ServiceName): boolean;
   find<Name extends ServiceName>(name: Name): ServiceExports[Name] | undefined;
   /** Fails with the cause and the remedy when the service is not running. */

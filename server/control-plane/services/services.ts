@@ -1,7 +1,8 @@
 /**
  * Opens the control plane's services in order, and loads each module only then. A service that
  * fails to start is closed and its workflows are withdrawn, so its stored operations stay
- * unchanged. Services that depend on it are not opened; all others start as usual.
+ * unchanged. Services that depend on the failed service are not opened; all other services start as
+ * usual.
  */
 
 import assert from 'node:assert/strict';
@@ -33,7 +34,7 @@ import { isEnabled, serviceNames, serviceTable } from './service-table.ts';
 
 type Joined = 'apis' | 'rawHandlers' | 'upgrades' | 'doubtful';
 
-/** `openstack volume create` fails without them. */
+/** `openstack volume create` fails without these versions. */
 const imageVersions = (url: string) => [
   { id: 'v2.0', status: 'CURRENT', links: [{ rel: 'self', href: `${url}/v2/` }] },
 ];
@@ -80,7 +81,10 @@ export class Services implements OtherServices {
     }
   }
 
-  /** Invariant: no service depends on one with its own port, since that can still fail here. */
+  /**
+   * Invariant: no service depends on a service with its own port, since such a service can still
+   * fail here.
+   */
   async listenBeforeApi(): Promise<void> {
     for (const [name, { listen }] of this.running)
       if (listen?.beforeApi !== undefined) await this.attempt(name, listen.beforeApi);
@@ -152,7 +156,7 @@ export class Services implements OtherServices {
     return Object.assign({}, ...[...this.running.values()].map((service) => service[key]));
   }
 
-  /** The calls of all services. Those of a service that is not running fail with the reason. */
+  /** The calls of all services. The calls of a service that is not running fail with the reason. */
   calls(): ControlCalls {
     const calls: Record<string, ControlHandler> = {};
     for (const name of serviceNames)

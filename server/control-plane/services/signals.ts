@@ -5,7 +5,7 @@ import type { ServiceParts } from './service.ts';
 
 /**
  * Stacks create servers and servers signal stacks, so orchestration is looked up for each signal.
- * While it is not running the signal is refused, so that the sender retries.
+ * While orchestration is not running the signal is refused, so that the sender retries.
  */
 export const signalsToStacks = ({ core, services }: ServiceParts): SignalHandler =>
   signalRouter({

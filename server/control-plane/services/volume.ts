@@ -126,7 +126,7 @@ export const open: OpenService<'volume'> = async (parts) => {
 /** A first start after an upgrade waits this long, and then adopts in the background. */
 const adoptionWaitMs = 10_000;
 
-/** It runs once, and is repeated only while it fails. */
+/** The adoption runs once, and is repeated only while it fails. */
 async function startAdoption(
   records: OperatorVolumes,
   { core, context }: ServiceParts,
@@ -147,7 +147,7 @@ async function startAdoption(
       log: context.log.child({ room: 'volume' }),
       restRatio: 0,
       idleMs: 24 * 3_600_000,
-      // Until then it is unknown whether the database was restored.
+      // Until the check has run, it is unknown whether the database was restored.
       isPaused: () => !core.operations.restore.isChecked,
     },
   );

@@ -1,12 +1,12 @@
 /**
  * Keeps the keys that the backups of `pileus volume backup` need. The database does not know these
- * backups, so in each place the newest one that needs a key holds it for all of them.
+ * backups, so in each place the newest backup that needs a key holds that key for all of them.
  *
  *  1. A running backup holds the volume's key, because the volume may be deleted meanwhile.
  *  2. After a backup or a deletion, the newest backups that the place lists take over the holds.
  *
- * A hold ends only where its backup is seen. A place that is not mounted looks empty, and disks may
- * take turns at one path.
+ * A hold ends only where its backup is seen. A place that is not mounted looks empty, and different
+ * disks may be mounted at one path in rotation.
  */
 import { hash } from 'node:crypto';
 import {
@@ -35,7 +35,9 @@ export function holdingBackups({ backups, keys, machine, keyIdOf }: KeyHoldParts
     id: `${volume}/${hash('sha256', nameOf(place, machine())).slice(0, 12)}/${backup}`,
   });
   const locks = new KeyedLocks();
-  /** The backups of a volume to one place share a holder, which is here once for each of them. */
+  /**
+   * The backups of a volume to one place share a holder, which this list has once for each backup.
+   */
   const running: string[] = [];
   const releaseRunning = async (keyId: string, holder: KeyHolder) => {
     if (!running.includes(holder.id)) await keys.release(keyId, holder);
@@ -46,7 +48,7 @@ export function holdingBackups({ backups, keys, machine, keyIdOf }: KeyHoldParts
       const holders = holdersOf(listed);
       for (const [keyId, id] of holders) await keys.hold(keyId, holderOf(place, volume, id));
       const has = (wanted: ListedBackup['state']) => listed.some(({ state }) => state === wanted);
-      // Of two backups that ran at once, the older one keeps its hold until it is deleted.
+      // Of two backups that ran at once, the older backup keeps its hold until it is deleted.
       const gone = before.filter(({ id }) => !listed.some((one) => one.id === id));
       for (const [keyId, id] of [...holdersOf(before), ...needsOf(gone)]) {
         const heir = holders.get(keyId);

@@ -109,7 +109,8 @@ function backupStores(
     check: (project, container) => checkBackupBucket(targets, project, container),
     findTarget: (container) => {
       const target = findBackupBucket(targets, container)?.target;
-      // As `--passphrase-file` reads it, with which another cloud opens the backups.
+      // The passphrase is read as `--passphrase-file` reads it, since that is how another cloud
+      // opens the backups.
       return target?.passphrase === undefined
         ? target
         : { passphrase: newPassphrase(target.passphrase) };

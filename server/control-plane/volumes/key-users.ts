@@ -9,7 +9,7 @@ import type { VolumeCalls } from '../../interfaces/storage-calls.ts';
 interface KeyUserParts {
   readonly volumes: Pick<VolumeCalls, 'list' | 'get'>;
   readonly identity: Pick<Identity, 'projectIds'>;
-  /** Without it, an image counts for the project `service`. */
+  /** Without the image service, an image counts for the project `service`. */
   readonly images: Pick<Images, 'ownersOf'> | undefined;
 }
 

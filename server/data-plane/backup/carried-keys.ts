@@ -13,7 +13,7 @@ export interface CarriedKey {
   readonly id: string;
   /** In base64. */
   readonly key: string;
-  /** An operator has named it, and the key manager does not have it. */
+  /** An operator has named the key, and the key manager does not have the key. */
   readonly isFile: boolean;
 }
 

@@ -22,10 +22,12 @@ interface NewVolume {
 }
 
 const VolumeRecord = Type.Object({
-  /** Its prefix in the store. */
+  /** The backup's prefix in the store. */
   backup: Type.String(),
   project: Type.String(),
-  /** It is also the backup's passphrase, so that a verification need not revive a deleted key. */
+  /**
+   * The key is also the backup's passphrase, so that a verification need not revive a deleted key.
+   */
   key: Type.Optional(
     Type.Object({ id: Type.String(), key: Type.String(), isFile: Type.Boolean() }),
   ),
@@ -35,7 +37,10 @@ const VolumeRecord = Type.Object({
 type VolumeRecord = Static<typeof VolumeRecord>;
 
 const sampleBytes = 4 * 1024 * 1024;
-/** A cloud has one target at a time, so the pin for a new one replaces that for the old. */
+/**
+ * A cloud has one target at a time, so the pin for a new target replaces the pin for the old
+ * target.
+ */
 const placeOf = ({ store }: Pick<VolumeWork, 'store'>) => ({ store, id: 'cloud' });
 
 export const cloudVolumes = (
@@ -48,7 +53,10 @@ class GatewayVolumes implements CloudVolumes {
   private readonly random: Random;
   private readonly backups: ReturnType<typeof backupCalls>;
   private readonly keys: ReturnType<typeof carriedKeys>;
-  /** Of the project that was last asked for. Only the database has the names that users know. */
+  /**
+   * The volume names of the project that was last asked for. Only the database has the names that
+   * users know.
+   */
   private names: { readonly project: string; readonly byId: Map<string, string> } | undefined;
 
   constructor(parts: VolumeParts, random: Random) {
@@ -132,7 +140,7 @@ class GatewayVolumes implements CloudVolumes {
         name !== undefined && name < firstKeptId;
       const lastExpired = all.findLastIndex(isExpired);
       const isGone = (await this.findReady(volume)) === undefined;
-      // A backup without a manifest has no name, and expires with the one after it.
+      // A backup without a manifest has no name, and expires with the next backup.
       const backups = all
         .filter((one, at) =>
           one.state === 'complete'
@@ -159,7 +167,7 @@ class GatewayVolumes implements CloudVolumes {
       await this.backups.release(placeOf({ store: noStore }), id);
   }
 
-  /** Its first digits follow from the backup, so a repeat finds an interrupted restore. */
+  /** The ID's first digits follow from the backup, so a repeat finds an interrupted restore. */
   private async chooseId({ backup }: VolumeRecord, { name, project }: NewVolume): Promise<string> {
     if (
       (await this.listed(project)).some((one) => one.name === name && one.state !== 'unmanaged')

@@ -1,4 +1,4 @@
-/** Connects the backups of the whole cloud to its parts. It is loaded at their first use. */
+/** Connects the backups of the whole cloud to its parts. This file is loaded at their first use. */
 
 import { Value } from 'typebox/value';
 import { volumeIndexTable } from '#block-gateway';

@@ -62,7 +62,7 @@ export async function openBackups(
   };
   const isPaused = () => {
     if (plane.isPaused()) job?.interrupt();
-    // Only this machine can finish its restore, even if another has become the controller.
+    // Only this machine can finish its restore, even if another machine has become the controller.
     return plane.isPaused() && !isRestoring();
   };
   let wake = () => {};

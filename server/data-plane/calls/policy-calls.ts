@@ -64,7 +64,8 @@ export function policyCalls(
         { account, name },
         { prefix, limit: conflictsMax },
       );
-      // Conflicts outlive their container, but a mistyped name must not look like one without any.
+      // Conflicts outlive their container, but a mistyped name must not look like a container
+      // without conflicts.
       if (entries.length === 0) await containers.open(account, name);
       const conflicts = entries.map(({ size, modifiedUs, keptUntilUs, ...conflict }) => ({
         ...conflict,

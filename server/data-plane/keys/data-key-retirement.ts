@@ -10,7 +10,7 @@ export interface RetirementParts {
   readonly verifier: Pick<Verifier, 'partitionKeys'>;
 }
 
-/** By key name, the version below which all are to be retired. */
+/** By key name, the version below which all versions are to be retired. */
 const requests = { kind: 'key-retirement', owner: '' };
 /** The key of `core/secret`, whose payloads are in the database and in its backups. */
 const databaseKey = 'secrets';
@@ -18,7 +18,10 @@ const databaseKey = 'secrets';
 export class DataKeyRetirement {
   private readonly parts: RetirementParts;
   private running: AsyncGenerator<number, void> | undefined;
-  /** The keys take turns, so that a retirement that keeps failing delays no other. */
+  /**
+   * The keys are served round-robin, so that a retirement that keeps failing delays no other
+   * retirement.
+   */
   private lastKey: string | undefined;
 
   constructor(parts: RetirementParts) {

@@ -1,20 +1,23 @@
-/** One machine's part in a replacement of the master key. Members call each other's. */
+/** One machine's part in a replacement of the master key. Members call each other's key holders. */
 import type { Random } from '#common';
 import { decodeRecordCopy, readCurrentCopy } from '#membership/disks/record-copies';
 import { deviceName } from '#membership/folder/device-name';
 import type { DataPlaneParts } from '../parts.ts';
 
 export interface KeyHolder {
-  /** Proves that it can open a new key, and keeps it ready. `wrapped` is its file under Vault. */
+  /**
+   * Proves that this machine can open a new key, and keeps the key ready. `wrapped` is the key's
+   * file under Vault.
+   */
   prepare(id: string, wrapped: string | undefined): Promise<void>;
-  /** What it still lacks for that key, if anything. */
+  /** What this machine still lacks for that key, if anything. */
   findLack(id: string): Promise<string | undefined>;
 }
 
 /** The machines that hold the keys. */
 export interface KeyHolders {
   list(): readonly { readonly name: string; readonly holder: KeyHolder }[];
-  /** Durable when it resolves, and used by no machine before that. */
+  /** The file is durable when the call resolves, and no machine uses it before that. */
   addFile(path: string, text: string): Promise<void>;
 }
 

@@ -1,11 +1,11 @@
 /**
  * Replaces the master key (membership/keys/DESIGN.md).
  *
- * 1. The command gets a proposal, which is the new key with all former ones, and exports it.
+ * 1. The command gets a proposal, which is the new key with all former keys, and exports it.
  * 2. Every member proves that it can open the key.
  * 3. The key's file is added. This is the commit point.
- * 4. A job waits until every member has the key, and then reseals until a pass finds nothing. It
- *    runs after each start, and so also reseals what a restore has brought back.
+ * 4. A job waits until every member has the key, and then reseals until a pass finds nothing. The
+ *    job runs after each start, and so also reseals what a restore has brought back.
  */
 import { Type } from 'typebox';
 import { Failure, isFailure, randomHex, type StepOutcome } from '#common';
@@ -34,7 +34,7 @@ export type ReplacementParts = DataPlaneParts & Storage & { readonly verifier: V
 const NewestKey = Type.Object({
   id: Type.String(),
   generation: Type.Integer(),
-  /** Every member has had the key, so one that is down now delays nothing. */
+  /** Every member has had the key, so a member that is down now delays nothing. */
   isEverywhere: Type.Optional(Type.Boolean()),
 });
 const rowsPerStep = 100;
@@ -66,7 +66,7 @@ export class MasterKeyReplacement {
     return line;
   }
 
-  /** `vault` is null for none. By default the new key is kept as the present one is. */
+  /** `vault` is null for none. By default the new key is kept as the present key is. */
   async replace(line: KeyLine, vault: VaultKey | null | undefined): Promise<void> {
     const { masterKeys } = this.parts;
     if (!isKeyLine(line) || ancestryOf(line)[1] !== masterKeys.line()) {
@@ -158,7 +158,8 @@ export class MasterKeyReplacement {
     const holders = this.holders().list();
     const { unlockKeys } = await import('#membership/keys/unlock-keys');
     await unlockKeys(this.parts.folder, this.parts.masterKeys, this.context.random);
-    // The new export would lack a key that the disks need, and would take the place of its export.
+    // The new export would lack a key that the disks need, and would take the place of that key's
+    // export.
     await this.checkNewest();
     const vault = chosen === undefined ? await this.presentVault() : chosen;
     const wrapped = vault

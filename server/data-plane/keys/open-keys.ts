@@ -33,7 +33,8 @@ export async function openKeys(
     await checkNewest().catch((error: unknown) => {
       if (!isFailure(error) || error.code === 'wrong-key') throw error;
     });
-  // The member on which the operator has asked starts at once. After a kill, another continues.
+  // The member on which the operator has asked starts at once. After a kill, another member
+  // continues.
   const asked = { master: false, data: false };
   // A member may have missed the unwrapping of a new key.
   const unlock = async () => {

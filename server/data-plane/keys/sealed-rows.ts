@@ -1,4 +1,4 @@
-/** Finds the rows that a former master key has sealed, and seals them under the present one. */
+/** Finds the rows that a former master key has sealed, and seals them under the present key. */
 import type { Random } from '#common';
 import { type MasterKeys, Sealer, type SealPurpose } from '#common/crypto/master-keys';
 import { listAll } from '#objects';
@@ -45,7 +45,7 @@ export interface SealedRowsParts {
 }
 
 export interface StaleRow {
-  /** Changes nothing else in the row, and revives none that is deleted meanwhile. */
+  /** Changes nothing else in the row, and revives no row that is deleted meanwhile. */
   reseal(): Promise<unknown>;
 }
 

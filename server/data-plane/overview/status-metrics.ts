@@ -95,7 +95,10 @@ const unknown: MeteredStatus = {
   capacity: {},
 };
 
-/** Returns what a scrape calls first. It waits briefly, since `status` asks every machine. */
+/**
+ * Returns what a scrape calls first. That function waits briefly, since `status` asks every
+ * machine.
+ */
 export function meterStatus(
   status: () => Promise<MeteredStatus>,
   { metrics, clock, log }: { metrics: Metrics; clock: Clock; log: Logger },

@@ -1,4 +1,7 @@
-/** Loads the code for joined regions only when a region record exists or a command creates one. */
+/**
+ * Loads the code for joined regions only when a region record exists or a command creates that
+ * record.
+ */
 
 import { Type } from 'typebox';
 import { Failure, isFailure, pollAfter, type Timer, unlessLate } from '#common';
@@ -17,7 +20,7 @@ export interface LazyRegions {
   /** Undefined until the link is open. */
   buckets(): ReturnType<OpenedRegions['buckets']>;
   link(): OpenedRegions['link'] | undefined;
-  /** Updates what `status` says about under-replicated resources. It waits only briefly. */
+  /** Updates what `status` says about under-replicated resources. Waits only briefly. */
   refresh(): Promise<void>;
   /** For a rotation of the CA. Does nothing in a cloud without regions. */
   replaceLinkKey(generation: number): Promise<void>;

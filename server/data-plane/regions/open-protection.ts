@@ -10,7 +10,7 @@ import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import { controlService, type PeerCalls } from '../../interfaces/region-calls.ts';
 import type { RegionContext } from './region-context.ts';
 
-/** With very many buckets, `region remove` prints those that were found by then. */
+/** With very many buckets, `region remove` prints the buckets that were found by then. */
 const surveyMsMax = 20_000;
 
 export function openProtection(

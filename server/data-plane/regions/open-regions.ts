@@ -39,7 +39,7 @@ export interface RegionParts extends Omit<RegionContext, 'regions'>, IamParts {
 
 export interface OpenedRegions {
   readonly calls: Handlers<'region-' | 'to-regions'>;
-  /** Undefined until the region has joined another. */
+  /** Undefined until the region has joined another region. */
   buckets(): AsyncBuckets | undefined;
   status(): {
     readonly regions: readonly JoinedRegionStatus[];

@@ -13,7 +13,7 @@ interface VolumeCopyCalls {
 }
 
 const service = 'volume-copies';
-/** As the volume service names them. */
+/** As the volume service names the pins. */
 const isMirrorPin = (snapshot: string): boolean => snapshot.startsWith('mirror-');
 const rangeBytesMax = 2 * 1024 * 1024;
 const callBytes = 8 * 1024 * 1024;
@@ -49,7 +49,7 @@ export function offerVolumeCopies(regions: Regions, volumes: VolumesOfGateway): 
   }));
 }
 
-/** Only the control plane knows which region has the mirror, so all are asked. */
+/** Only the control plane knows which region has the mirror, so all regions are asked. */
 export async function mirrorPlaces(
   regions: Regions | undefined,
   { volumes, volume }: { readonly volumes: VolumesOfGateway; readonly volume: string },

@@ -22,7 +22,7 @@ export function blobHolds(
   };
 }
 
-/** Releases up to 0.5 did not mark them. */
+/** Releases up to 0.5 did not mark these containers. */
 export async function markInternalContainers(parts: ServiceObjects): Promise<void> {
   for (const name of [holdContainer, imageContainer])
     await ifPresent(parts, name, parts.objects.containers.makeInternal);

@@ -52,7 +52,8 @@ export async function openGateway(
   const log = context.log.child({ room: 'gateway' });
   const common = { clock: context.clock, log, memoryBudget };
   await folder.disk.makeDirectory(folder.path('gateway'));
-  // `noteRouting` sets these two, because a single machine can become a member while it runs.
+  // `noteRouting` sets these two variables, because a single machine can become a member while it
+  // runs.
   let findMember: FindMember | undefined;
   let isMember = findMemberId(folder) !== undefined;
   // A member's clients wait until it can reach the holders of their volumes.

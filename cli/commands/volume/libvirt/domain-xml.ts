@@ -1,7 +1,10 @@
 /** The volumes in a guest's XML. libvirt prints it in one form, with an element on each line. */
 import { join } from 'node:path';
 
-/** The same on every host, so a guest's XML is too. It has a folder for each volume in use. */
+/**
+ * This path is the same on every host, so a guest's XML is too. It has a folder for each volume in
+ * use.
+ */
 export const linksRoot = '/run/pileus-libvirt';
 
 export interface GuestDisk {
@@ -9,13 +12,13 @@ export interface GuestDisk {
   readonly xml: string;
   /** Such as `vdb`. */
   readonly target: string;
-  /** Its volume, if the hook serves it. */
+  /** The disk's volume, if the hook serves the disk. */
   readonly plugged: string | undefined;
 }
 
 const volumeId = '([0-9a-f-]{32,36})';
 const pluggedPattern = new RegExp(`socket='${linksRoot}/${volumeId}/link'`);
-/** The hook's disks, and those of the snippets: NBD, iSCSI and QEMU's command line. */
+/** The hook's disks, and the disks of the snippets: NBD, iSCSI and QEMU's command line. */
 const volumePatterns = [
   pluggedPattern.source,
   `protocol='nbd' name='${volumeId}[.']`,
@@ -33,7 +36,7 @@ export const disksIn = (domain: string): GuestDisk[] =>
     plugged: pluggedPattern.exec(xml)?.[1],
   }));
 
-/** What the guest sees of a disk, and so keeps when another takes its place. */
+/** What the guest sees of a disk, and so keeps when another disk takes its place. */
 const keptPattern = /^ {6}<(?:target|boot|address|serial|wwn|blockio|geometry)\b.*/gm;
 
 /** An I/O error pauses the guest, so that its file systems stay writable. */

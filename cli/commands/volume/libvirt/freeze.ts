@@ -1,4 +1,6 @@
-/** Freezes a guest's file systems. A process of its own thaws them, even if this one is killed. */
+/**
+ * Freezes a guest's file systems. A separate process thaws them, even if this process is killed.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
@@ -7,8 +9,8 @@ import { Failure } from '#common/failure';
 const frozenSecondsMax = 60;
 
 /**
- * It thaws at the end of its input, or at the limit. A freeze that fails may have frozen some file
- * systems too.
+ * The script thaws at the end of its input, or at the limit. A freeze that fails may have frozen
+ * some file systems too.
  */
 const guard = `trap '' PIPE
 if said=$(virsh domfsfreeze --domain "$0" 2>&1); then

@@ -14,13 +14,13 @@ import type { Take } from '#common/volume-client/volume-api';
 import { linksRoot } from './domain-xml.ts';
 import type { Host } from './host-login.ts';
 
-/** Begins the names of the hosts' exports. */
+/** The prefix of the names of the hosts' exports. */
 export const exportPrefix = 'libvirt-';
-/** libvirt gives it to the user that QEMU runs as. */
+/** libvirt gives this folder to the user that QEMU runs as. */
 const qemuFolder = '/var/lib/libvirt/qemu';
 
 export interface Migration {
-  /** The export of the host that the guest comes from, if its XML names one. */
+  /** The export of the host that the guest comes from, if its XML names that export. */
   readonly source: string | undefined;
 }
 
@@ -33,7 +33,7 @@ export class GuestVolume {
     this.link = new LinkDaemon(join(linksRoot, id), systemClock);
   }
 
-  /** Those that the guests of this host use. */
+  /** The volumes that the guests of this host use. */
   static all(): GuestVolume[] {
     const entries = ifThere(() => fs.readdirSync(linksRoot, { withFileTypes: true })) ?? [];
     return entries.filter((one) => one.isDirectory()).map(({ name }) => new GuestVolume(name));
@@ -43,7 +43,7 @@ export class GuestVolume {
     return ifThere(() => fs.readFileSync(this.guestFile, 'utf8'));
   }
 
-  /** It was taken for a migration, while another host kept it. */
+  /** The volume was taken for a migration, while another host kept it. */
   get isShared(): boolean {
     return this.link.source?.holdsWrites === true;
   }
@@ -79,7 +79,7 @@ export class GuestVolume {
     return await api.addressOf(await api.take(this.id, exportName, { host: hostname(), ...how }));
   }
 
-  /** It needs no API. Another host may take a volume whose holder has no connection. */
+  /** Stopping needs no API. Another host may take a volume whose holder has no connection. */
   async stop(): Promise<void> {
     await this.link.stop();
     await this.link.remove();
@@ -95,7 +95,7 @@ export class GuestVolume {
     else await api.release(this.id, exportName);
   }
 
-  /** Fails if a guest of this host uses it, unless that is `guest`. */
+  /** Fails if a guest of this host uses the volume, unless that guest is `guest`. */
   refuseOtherGuest(guest?: string): void {
     const { guest: user = guest } = this;
     if (user === guest) return;
@@ -118,7 +118,7 @@ export class GuestVolume {
 
   /**
    * A volume has at most two writers, and the source of an earlier migration may have failed to
-   * give it back. Returns the export to accompany, if there is one.
+   * give the volume back. Returns the export to accompany, if there is one.
    */
   private async makeRoom({ cloud: { api }, exportName }: Host, migration: Migration) {
     const others = (await api.holdersOf(this.id)).filter((one) => one.attachment !== exportName);

@@ -1,4 +1,4 @@
-/** What `volume hook install` stores on a KVM host. Only root can read it. */
+/** What `volume hook install` stores on a KVM host. Only root can read the file. */
 import * as fs from 'node:fs';
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
@@ -10,7 +10,7 @@ export const loginFile = '/etc/libvirt/pileus.json';
 export const caFile = '/etc/libvirt/pileus-ca.pem';
 
 const hostLogin = Type.Object({
-  /** Of this host's exports. No other host has it, whatever that host is called. */
+  /** The name of this host's exports. No other host has this name, whatever that host is called. */
   exportName: Type.String(),
   credentials: Type.Object({
     identityUrl: Type.String(),
@@ -31,7 +31,7 @@ export function requireRoot(): void {
     throw new Failure('denied', 'needs-root', "libvirt's hook needs root privileges. Use sudo -E");
 }
 
-/** A damaged file counts as none, so that the installation replaces it. */
+/** A damaged file counts as missing, so that the installation replaces it. */
 export function findHostLogin(): HostLogin | undefined {
   requireRoot();
   const text = ifThere(() => fs.readFileSync(loginFile, 'utf8')) ?? '';

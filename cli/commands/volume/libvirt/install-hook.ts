@@ -39,7 +39,7 @@ esac
 printf '%s\\n' "$xml" | /usr/bin/env ${shellWord(launcherPath)} volume hook run -- "$1" "$2"
 `;
 
-/** The host finds and takes volumes. It cannot create or delete any. */
+/** The host finds and takes volumes. The host cannot create or delete volumes. */
 const requests = [
   ['GET', 'volumes/**'],
   ['POST', 'volumes/*/exports**'],
@@ -84,7 +84,7 @@ export async function installHook(
   print('To give a guest a volume, run: pileus volume plug VOLUME GUEST');
 }
 
-/** Keeps the credential that an earlier installation created, while it works. */
+/** Keeps the credential that an earlier installation created, while that credential works. */
 async function ensureLogin(
   session: Session,
   place: Omit<HostLogin['credentials'], 'auth'>,
@@ -105,7 +105,10 @@ async function ensureLogin(
   return { exportName: known?.exportName ?? name, credentials: { ...place, auth } };
 }
 
-/** An export ends with its credential. Repeating its creation moves it, and keeps its secret. */
+/**
+ * An export ends with its credential. Repeating the export's creation moves it to the new
+ * credential, and keeps its secret.
+ */
 async function moveExports({ cloud: { api }, exportName: name }: Host): Promise<void> {
   for (const { id, guest } of GuestVolume.all()) {
     const isOwn = (await api.find('volume', id)) && (await api.findExport(id, name));

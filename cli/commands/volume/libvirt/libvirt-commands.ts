@@ -1,4 +1,4 @@
-/** The commands of `pileus volume` for a KVM host. Their code loads when one runs. */
+/** The commands of `pileus volume` for a KVM host. Their code loads when one of them runs. */
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { dataOption, groupCommand } from '../../options.ts';

@@ -96,7 +96,7 @@ export async function unplugVolume(reference: string, domain: string): Promise<v
     if (disk !== undefined)
       await virsh('detach-disk', '--domain', domain, '--target', disk.target, flag);
   }
-  // libvirt waits only a few seconds for the guest to let go.
+  // libvirt waits only a few seconds for the guest to release the disk.
   if ((await describeGuest(domain)).scopes.some(({ disks }) => diskIn(disks)))
     throw refusal(
       `The guest ${domain} still uses ${reference}. Unmount it there, and repeat this command`,

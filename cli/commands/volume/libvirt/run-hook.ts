@@ -1,11 +1,14 @@
 /**
- * What libvirt's events do to a guest's volumes. It must not call libvirt, and prints only XML.
- *   - `migrate`: notes that the next `prepare` is that of an incoming migration, and its source.
- *     It prints the guest's XML with this host's mark.
- *   - `prepare`: takes them, and starts their links. A migration takes them beside its source.
- *   - `started`: lets an incoming guest write to the volumes that it shares, and ends any other.
- *     libvirt also sends `migrate` when it only copies a definition.
- *   - `release`: stops the links, and gives the volumes back. It follows a failed start too.
+ * What libvirt's events do to a guest's volumes. The hook must not call libvirt, and prints only
+ * XML.
+ *   - `migrate`: notes that the next `prepare` belongs to an incoming migration, and its source.
+ *     Prints the guest's XML with this host's mark.
+ *   - `prepare`: takes the volumes, and starts their links. A migration takes the volumes while its
+ *     source still has them.
+ *   - `started`: lets an incoming guest write to the volumes that it shares, and ends any other
+ *     guest that shares a volume. libvirt also sends `migrate` when it only copies a definition.
+ *   - `release`: stops the links, and gives the volumes back. This event follows a failed start
+ *     too.
  */
 import * as fs from 'node:fs';
 import { uptime } from 'node:os';
@@ -79,7 +82,7 @@ function confirmMigration(guest: string, volumes: readonly GuestVolume[]): void 
   for (const volume of volumes) volume.allowWrites();
 }
 
-/** Also those that were plugged into the running guest, or detached from it. */
+/** Also releases the volumes that were plugged into the running guest, or detached from it. */
 async function release(guest: string): Promise<void> {
   const volumes = GuestVolume.all().filter((one) => one.guest === guest);
   for (const volume of volumes) await volume.stop();

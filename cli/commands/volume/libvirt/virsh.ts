@@ -1,4 +1,4 @@
-/** Calls the libvirt that `virsh` would reach in the user's shell. A hook must not call it. */
+/** Calls the libvirt that `virsh` would reach in the user's shell. A hook must not call libvirt. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -45,7 +45,10 @@ export class BootUnit {
     return text === ifThere(() => fs.readFileSync(this.recordPath, 'utf8'));
   }
 
-  /** Only a started unit is stopped at shutdown. Its own commands take the mount point's lock. */
+  /**
+   * Only a started unit is stopped at shutdown. The unit's own commands take the mount point's
+   * lock.
+   */
   async start(): Promise<void> {
     if (isSystemdRunning()) await runTool(['systemctl', 'start', this.name]);
   }

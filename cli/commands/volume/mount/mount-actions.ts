@@ -103,7 +103,10 @@ export async function unmountVolume(folder: string, how: { force?: boolean; keep
   if (record.own !== undefined) await revoke(record.own);
 }
 
-/** Holds the mount point's lock, and says why the work waits. Its tools cannot tell. */
+/**
+ * Holds the mount point's lock, and says why the work waits. The tools that the work runs cannot
+ * tell why.
+ */
 async function workOn(point: MountPoint, work: () => Promise<void>): Promise<void> {
   let said: string | undefined;
   const look = () => {
@@ -116,7 +119,9 @@ async function workOn(point: MountPoint, work: () => Promise<void>): Promise<voi
   await point.locked(work).finally(() => timer.cancel());
 }
 
-/** At shutdown the folder's users are being stopped too. One that stays finds its data synced. */
+/**
+ * At shutdown the folder's users are being stopped too. A process that stays finds its data synced.
+ */
 async function outlastUsers(point: MountPoint, release: () => Promise<void>): Promise<void> {
   const endMs = systemClock.monotonicMs() + usersMs;
   const isRetryable = (error: unknown) =>
@@ -171,7 +176,9 @@ interface NewMount {
   readonly how: MountOptions;
   readonly undo: UndoSteps;
   readonly signal: AbortSignal;
-  /** It waits for the cloud, because systemd never starts what required a unit that failed. */
+  /**
+   * The mount waits for the cloud, because systemd never starts what required a unit that failed.
+   */
   readonly isPatient: boolean;
 }
 
@@ -214,7 +221,9 @@ function hostLabel(): string {
   return `${hostname().replace(/\W/g, '-').slice(0, 18)}-${digest}`;
 }
 
-/** Its name is the same after a reboot, so a mount that was never released is found again. */
+/**
+ * The export's name is the same after a reboot, so a mount that was never released is found again.
+ */
 async function exportOf(name: string, { data, snapshot, force, point, undo, known }: ExportParts) {
   const cloud = { data: folderOf({ data }).root, wasRemote: isRemote({ data }) };
   const attachments = await volumeCall(cloud, 'volume-attachments', { volume: name });
@@ -249,7 +258,7 @@ function mountPointOf(folder: string): MountPoint {
     throw new Failure('denied', 'needs-root', 'Mounting needs root privileges. Use sudo');
   const path = resolve(folder);
   const parent = ifThere(() => fs.realpathSync(dirname(path))) ?? dirname(path);
-  // Resolving a mounted folder would wait for the cloud, and it is no symbolic link.
+  // Resolving a mounted folder would wait for the cloud, and a mount point is not a symbolic link.
   const point = new MountPoint(join(parent, basename(path)));
   return point.mountedDevice !== undefined || !fs.existsSync(path)
     ? point

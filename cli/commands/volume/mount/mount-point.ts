@@ -26,7 +26,7 @@ export interface MountOptions {
 /** An export that was created for this mount, and ends with it. */
 export interface OwnExport {
   readonly data: string;
-  /** It was made with an `openrc`. */
+  /** The export was made with an `openrc`. */
   readonly wasRemote?: boolean;
   readonly volume: string;
   readonly attachment: string;
@@ -103,7 +103,7 @@ export class MountPoint {
     }
   }
 
-  /** Returns whether it formatted the volume. After a failure, call `release`. */
+  /** Returns whether the volume was formatted. After a failure, call `release`. */
   async mount(record: MountRecord, how: MountOptions): Promise<boolean> {
     const { device, folder } = this;
     const { uri, psk, addresses, readOnly } = record;

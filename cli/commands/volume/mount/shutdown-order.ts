@@ -1,7 +1,8 @@
 /**
  * Has systemd end a mount before the cloud and the network. A shutdown stops, in this order:
  *   1. The services that are ordered after the boot unit or the mount, and the boot unit.
- *   2. The unit that systemd derives from the mount table. It gives up if the folder is busy.
+ *   2. The unit that systemd derives from the mount table. That unit gives up if the folder is
+ *      busy.
  *   3. A unit that runs `pileus volume unmount`, which waits for the folder's other users.
  *   4. The cloud and the network.
  * All files are under `/run`, and last only until then.
@@ -38,7 +39,7 @@ export class ShutdownOrder {
       dropIns.length > unitNameBytesMax ? undefined : join(unitFolder, dropIns, 'pileus.conf');
   }
 
-  /** `cloudPid` is that of a cloud on this machine, which may run in a login session. */
+  /** `cloudPid` is the PID of a cloud on this machine, which may run in a login session. */
   async install(cloudPid: number | undefined): Promise<void> {
     if (!fs.existsSync('/etc/systemd/system')) return;
     const needed = [...new Set([...neededUnits, ...unitOf(cloudPid)])].join(' ');

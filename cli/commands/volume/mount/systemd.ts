@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { tryTool } from '#common/system/tools';
 
-/** A mount needs these, so it starts after them and stops before them. */
+/** A mount needs these units, so it starts after them and stops before them. */
 export const neededUnits = ['network-online.target', 'pileus.service', 'pileus-objects.service'];
 
 export const isSystemdRunning = (): boolean => fs.existsSync('/run/systemd/system');

@@ -1,4 +1,4 @@
-/** Deletes volumes through the volume API, and lists and restores the deleted ones. */
+/** Deletes volumes through the volume API, and lists and restores the deleted volumes. */
 import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
 import type { Volume } from '#common/volume-client/volume-api';
@@ -51,7 +51,10 @@ export const deletionCalls: RemoteCalls = {
 
 const deleted = { status: 'deleted' };
 
-/** A name means a deleted volume only if no other has it. Fails if it still means several. */
+/**
+ * A name means a deleted volume only if no other volume has the name. Fails if the name still
+ * matches several volumes.
+ */
 async function findAmong(
   { api }: RemoteVolumes,
   idOrName: string,

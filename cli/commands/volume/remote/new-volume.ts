@@ -1,4 +1,4 @@
-/** Creates a volume through the volume API. One that fails is deleted. */
+/** Creates a volume through the volume API. A volume whose creation fails is deleted. */
 import Type from 'typebox';
 import { Failure } from '#common/failure';
 import { findOnlyMatch } from '#common/input/only-match';
@@ -7,7 +7,7 @@ import type { RemoteVolumes } from './remote-volumes.ts';
 
 export interface NewVolume {
   readonly name: string;
-  /** In bytes. It is rounded up to whole GiB. */
+  /** In bytes. The size is rounded up to whole GiB. */
   readonly size?: number | undefined;
   readonly image?: string | undefined;
   /** The fields of the request that name a volume or a snapshot. */
@@ -26,7 +26,7 @@ const image = Type.Object({
   virtual_size: optionalNumber,
 });
 
-/** Returns its ID. `fill` runs on the new volume. */
+/** Returns the volume's ID. `fill` runs on the new volume. */
 export async function createVolume(
   cloud: RemoteVolumes,
   { name, size, image, source, hints, schedule }: NewVolume,

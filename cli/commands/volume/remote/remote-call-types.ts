@@ -5,7 +5,7 @@ import type { RemoteVolumes } from './remote-volumes.ts';
 
 export type RemoteCalls = {
   readonly [Name in CallName]?: {
-    /** The arguments that the API has an equivalent for. Any other is refused. */
+    /** The arguments that the API has an equivalent for. Any other argument is refused. */
     readonly takes: readonly (keyof CallArguments<Name>)[];
     run(
       cloud: RemoteVolumes,

@@ -67,7 +67,10 @@ export class RemoteVolumes {
     throw new Failure('denied', 'other-project', why);
   }
 
-  /** Waits for the end of its operation, however long that takes. Undefined if it is gone. */
+  /**
+   * Waits for the end of the volume's operation, however long that takes. Undefined if the volume
+   * is gone.
+   */
   async settled(id: string): Promise<Volume | undefined> {
     for (;;) {
       const result = await unless('busy', Promise.all([this.api.findSettled('volume', id)]));

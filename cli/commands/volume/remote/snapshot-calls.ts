@@ -60,7 +60,7 @@ export const snapshotCalls: RemoteCalls = {
   },
 };
 
-/** They succeed or fail together. Failed ones are deleted. */
+/** The snapshots succeed or fail together. Failed snapshots are deleted. */
 async function awaitSnapshots(cloud: RemoteVolumes, ids: string[]): Promise<SnapshotSummary[]> {
   const all = await Promise.all(ids.map((id) => cloud.api.getSettled('snapshot', id)));
   const failed = all.find(({ status }) => status !== 'available');

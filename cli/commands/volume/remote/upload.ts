@@ -1,8 +1,8 @@
 /**
  * Makes a volume from a disk of this machine, a file or a block device.
- *   1. Inspects it as the cloud would, so that it cannot name another file of this machine.
+ *   1. Inspects the disk as the cloud would, so that it cannot name another file of this machine.
  *   2. Creates the volume under a temporary name, which is all that a killed command leaves.
- *   3. Writes it with `qemu-img`, which refuses the disk of a running guest, through a link.
+ *   3. Writes the disk with `qemu-img`, which refuses the disk of a running guest, through a link.
  */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -81,7 +81,7 @@ export async function uploadDisk(cloud: RemoteVolumes, wanted: NewVolume, upload
   }).finally(() => clearInterval(progress));
 }
 
-/** As QEMU calls it. */
+/** The format, by QEMU's name for it. */
 async function formatOf(file: string): Promise<string> {
   const content = fileContent(file, fs.statSync(file).size || (await sizeOf(file, 'raw')));
   const detected = await detectFormat(content);

@@ -1,5 +1,5 @@
 /**
- * Enrolment and removal of the own second factor. The password authenticates, since an
+ * Enrolment and removal of a user's own second factor. The password authenticates, since an
  * administrator of whom a factor is required has no token yet.
  */
 import Type from 'typebox';

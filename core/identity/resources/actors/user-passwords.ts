@@ -9,7 +9,7 @@ import { hasOption } from './user-options.ts';
 
 const dayUs = 86_400 * 1e6;
 
-/** Newest first: the first one is in force. */
+/** Newest first: the first password is in force. */
 export const passwordsOf = (db: Db, userId: string): Promise<PasswordRow[]> =>
   db
     .selectFrom('identity_password')

@@ -7,7 +7,7 @@ import type { EndpointRow } from '../../tables.ts';
 import type { View } from '../views.ts';
 import { endpointsOfProject } from './endpoint-filters.ts';
 
-/** As in Keystone, a token without a project omits endpoints whose URL needs one. */
+/** As in Keystone, a token without a project omits endpoints whose URL needs a project. */
 export async function catalogFor(
   { db, formerNames, catalogOrigin, ownUrls, isCatalogPending }: IdentityCore,
   projectId: string | undefined,
@@ -55,7 +55,9 @@ function localFirst(endpoints: readonly EndpointRow[], region: string): readonly
   ];
 }
 
-/** A project with endpoint filters sees only those endpoints; any other sees all. */
+/**
+ * A project with endpoint filters sees only those endpoints; any other project sees all endpoints.
+ */
 async function visibleEndpoints(db: Db, projectId: string | undefined): Promise<EndpointRow[]> {
   const enabled = await sortedRows(db, 'identity_endpoint', { enabled: 1 }, ['interface']);
   const chosen = projectId === undefined ? undefined : await endpointsOfProject(db, projectId);

@@ -149,7 +149,10 @@ async function policyAt(db: Db, scope: PolicyScope): Promise<string | undefined>
   return row?.policy_id;
 }
 
-/** The endpoint's policy, else the service's in the nearest region, else the service's. */
+/**
+ * The endpoint's policy, or else the service's policy in the nearest region, or else the service's
+ * general policy.
+ */
 async function policyInForce(db: Db, row: EndpointRow): Promise<string | undefined> {
   const own = await policyAt(db, { endpoint_id: row.id, service_id: '', region_id: '' });
   if (own !== undefined) return own;

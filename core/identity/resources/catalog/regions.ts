@@ -68,7 +68,7 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           throw forbidden(
             `Unable to delete region ${row.id} because there are registered limits for it.`,
           );
-        // Deleted here, to distinguish a region that is still in use from a missing one.
+        // Deleted here, to distinguish a region that is still in use from a missing region.
         await onForeignKey(
           () => forbidden(why),
           () => regions.remove(transaction, row.id),

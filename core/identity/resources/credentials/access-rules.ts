@@ -24,7 +24,10 @@ export interface AccessRuleInput {
 
 const ruleView = ({ id, service, method, path }: AccessRuleRow) => ({ id, service, method, path });
 
-/** Resolves each rule to one of the user's, by ID or by content, and creates missing ones. */
+/**
+ * Resolves each rule to one of the user's stored rules, by ID or by content, and creates missing
+ * rules.
+ */
 export async function ensureRules(
   core: IdentityCore,
   transaction: Tx,

@@ -155,7 +155,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
   ];
 }
 
-/** Otherwise a leaked credential could create others that outlive it. */
+/** Otherwise a leaked credential could create further credentials that outlive it. */
 function refuseRestricted(request: Request): void {
   if (callerOf(request).info.applicationCredential?.unrestricted === false)
     throw forbiddenAction(

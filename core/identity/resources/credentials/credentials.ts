@@ -108,7 +108,10 @@ export async function changeKeyPair(
 
 const expiryText = (us: number | undefined) => (us === undefined ? undefined : isoMicros(us));
 
-/** S3 looks for a key here first, so this one would disable the IAM key of any project. */
+/**
+ * S3 looks for a key here first, so a key with the same ID would disable the IAM key of any
+ * project.
+ */
 export async function refuseIamKey(
   { s3Keys }: IdentityCore,
   pair: KeyPair | undefined,
@@ -135,7 +138,9 @@ export function delegatorOf(request: Request, projectId: string | null): string 
   return info.applicationCredential.id;
 }
 
-/** Changing a stored key could loosen its binding, so only the user's own login may. */
+/**
+ * Changing a stored key could loosen its binding, so only the user's own login may change the key.
+ */
 export function refuseDelegated(request: Request): void {
   refuseActingForUser(request);
   if (callerOf(request).info.applicationCredential !== undefined)
@@ -157,8 +162,9 @@ export function refuseRestricted(request: Request): void {
 }
 
 /**
- * A key has all of its user's roles and outlives an application credential, so that one sees only
- * the secrets of the keys that are bound to it. An administrator can read them anyway.
+ * A key has all of its user's roles and outlives an application credential, so an application
+ * credential sees only the secrets of the keys that are bound to it. An administrator can read the
+ * secrets anyway.
  */
 export function maySeeSecret(request: Request, pair: StoredKeyPair): boolean {
   const id = callerOf(request).info.applicationCredential?.id;

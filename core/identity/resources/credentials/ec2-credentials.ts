@@ -87,7 +87,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         tenant_id: fields.id,
         name: Type.Optional(fields.nullable(fields.name)),
         expires_at: Type.Optional(fields.nullable(Type.String({ maxLength: 64 }))),
-        /** Makes it an SSH key, for SFTP. */
+        /** Makes the key an SSH key, for SFTP. */
         ssh_public_key: Type.Optional(Type.String({ maxLength: 8_192 })),
       }),
       target,

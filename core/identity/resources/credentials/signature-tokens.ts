@@ -124,7 +124,10 @@ function isGenuine(credentials: Ec2Credentials, secret: string): boolean {
   });
 }
 
-/** Version 4 by headers or query, and version 2 by query. The insecure 0 and 1 are rejected. */
+/**
+ * Version 4 by headers or query, and version 2 by query. The insecure versions 0 and 1 are
+ * rejected.
+ */
 function ec2SignatureOf(credentials: Ec2Credentials, secret: string): string | undefined {
   const { params = {}, headers = {} } = credentials;
   const authorization = headerOf(headers, 'authorization');

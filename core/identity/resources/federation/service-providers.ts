@@ -1,4 +1,4 @@
-/** Service providers (OS-FEDERATION): other clouds that accept this one's users. */
+/** Service providers (OS-FEDERATION): other clouds that accept this cloud's users. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#core/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';

@@ -180,7 +180,10 @@ const modelDescriptions = {
   strict_two_level: 'This model requires project hierarchy never exceeds a depth of two',
 } as const;
 
-/** System scope sees all limits, domain scope those within the domain, a project its own. */
+/**
+ * System scope sees all limits, domain scope the limits within the domain, and a project its own
+ * limits.
+ */
 async function visibleTo(request: Request, db: Db): Promise<(targetId: string) => boolean> {
   const { scope } = callerOf(request).info;
   if (scope.kind === 'system') return () => true;

@@ -1,7 +1,8 @@
 /**
- * Changing a user's password or a group's members would give a domain manager their roles. So a
- * manager may change only those whose every role it could have granted itself: an ordinary role, in
- * its own domain. Roles come from assignments, groups, trusts and identity providers.
+ * Changing a user's password or a group's members would give a domain manager the roles of that
+ * user or group. So a manager may change only the users and groups whose every role the manager
+ * could have granted itself: an ordinary role, in its own domain. Roles come from assignments,
+ * groups, trusts and identity providers.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -15,7 +16,10 @@ import { roleIdsOf } from '../../rules/trusts.ts';
 import type { AssignmentRow, GroupRow, ProjectRow, UserRow } from '../../tables.ts';
 
 const grantable: ReadonlySet<string> = new Set(['manager', 'member', 'reader']);
-/** These allow no more than `member`. A setting or a policy may give any other the whole cloud. */
+/**
+ * These roles allow no more than `member`. A setting or a policy may give any other role the whole
+ * cloud.
+ */
 const ordinary: ReadonlySet<string> = new Set([
   '_member_',
   'creator',
@@ -66,7 +70,7 @@ async function isUserAbove({ db, clock }: IdentityCore, user: UserRow): Promise<
   return areAbove(db, user.domain_id, grants);
 }
 
-/** Ending a user's access gains a manager nothing, so no stranger's trust may prevent it. */
+/** Ending a user's access gains a manager nothing, so no stranger's trust may prevent that. */
 export async function userTarget(
   core: IdentityCore,
   row: UserRow | undefined,

@@ -34,7 +34,10 @@ export function roleAssignmentRoutes(core: IdentityCore): Route<IdentityCaller>[
   ];
 }
 
-/** A subtree listing needs an administrator of its root; others a system or domain reader. */
+/**
+ * A subtree listing needs an administrator of its root; other listings need a system or domain
+ * reader.
+ */
 async function authorize(core: IdentityCore, request: Request): Promise<void> {
   const projectId = request.query.get('scope.project.id');
   const tree = isTrue(request, 'include_subtree');
@@ -92,7 +95,10 @@ async function effectsFor(core: IdentityCore, request: Request): Promise<Effect[
   );
 }
 
-/** As in Keystone, `projects` selects inherited assignments, and other values direct ones. */
+/**
+ * As in Keystone, `projects` selects inherited assignments, and other values select direct
+ * assignments.
+ */
 function isInherited(row: Effect, filter: string | null): boolean {
   if (filter === null) return true;
   const inherited = row.inherited === 1 || row.assignedTo?.inherited === 1;
@@ -181,7 +187,7 @@ async function implied(core: IdentityCore, effects: readonly Effect[]): Promise<
         effectOfRole.target_id,
         role.id,
       ]);
-      // A direct assignment takes precedence over an implied one.
+      // A direct assignment takes precedence over an implied assignment.
       if (!result.has(key) || effectOfRole.priorRoleId === undefined) result.set(key, effectOfRole);
     }
   }

@@ -60,7 +60,7 @@ const shared = {
 };
 const known = ['name', 'domain_id', 'description', 'options'];
 
-/** A domain-specific role has rules of its own, besides those of all roles. */
+/** A domain-specific role has rules of its own, besides the rules for all roles. */
 function requireDomainRule(
   request: Pick<ApiRequest<IdentityCaller, unknown>, 'may'>,
   verb: string,

@@ -8,7 +8,7 @@ export const trusts = rowsOf('identity_trust', 'trust');
 
 export async function consumeTrust(core: IdentityCore, id: string): Promise<boolean> {
   if (!core.formerNames.isJoined) return countUse(core.db, id);
-  // Uses are counted in the home region, or each region would grant them all.
+  // Uses are counted in the home region, or each region would grant the full number of uses.
   const trust = await findRow(core.db, 'identity_trust', { id }, ['remaining_uses']);
   return trust?.remaining_uses === null || core.change((transaction) => countUse(transaction, id));
 }

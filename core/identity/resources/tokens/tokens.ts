@@ -30,7 +30,7 @@ export function tokenRoutes(
     const graceS = expired ? core.settings.allowExpiredS : 0;
     const info = await tokens.validate(subjectToken(request), graceS);
     if (info === undefined) throw identityFailure('token-missing');
-    // A service without support for access rules would grant what they forbid.
+    // A service without support for access rules would grant what the rules forbid.
     const rules = info.applicationCredential?.accessRules;
     if (rules !== undefined && !knowsAccessRules(request)) throw identityFailure('token-missing');
     return info;
@@ -138,7 +138,7 @@ function groupsBeside(core: IdentityCore, request: Request): EffectiveRoleOption
 const knowsAccessRules = (request: Request): boolean =>
   Number.parseFloat(String(request.headers['openstack-identity-access-rules'] ?? '0')) >= 1;
 
-/** Keystone's auth receipt response: the completed methods and the required ones. */
+/** Keystone's auth receipt response: the completed methods and the required methods. */
 async function receiptReply(core: IdentityCore, result: PartialLogIn): Promise<ApiReply> {
   const { receipt, user, required } = result;
   const domain = await findRow(core.db, 'identity_project', { id: user.domain_id }, ['id', 'name']);

@@ -7,7 +7,7 @@ import type { VolumeRow } from '../../tables.ts';
 export interface Action {
   readonly name: string;
   readonly policy: string;
-  /** The minor microversion that added it. */
+  /** The minor microversion that added the action. */
   readonly since?: number | undefined;
   /** Returns the body's validation error, if any. */
   readonly check: (body: unknown) => string | undefined;

@@ -28,7 +28,7 @@ const update = (transaction: Tx, { id }: AttachmentRow, changes: Partial<Attachm
 export function attachActions(core: VolumeCore): readonly Action[] {
   const all = (volume: VolumeRow, db: Reader = core.db) =>
     sortedRows(db, 'volume_attachment', { volume_id: volume.id }, ['created_at_us']);
-  // These actions guess which attachment is meant, and must not take an export for it.
+  // These actions guess which attachment is meant, and must not take an export for that attachment.
   const own = async (volume: VolumeRow, db?: Reader) =>
     (await all(volume, db)).filter((row) => !isExport(row));
   /** Runs `work` on the volume and its attachments as they are in its transaction. */

@@ -140,7 +140,8 @@ async function revertToLatest(
       .selectFrom('volume_snapshot')
       .selectAll()
       .where('volume_id', '=', volumeId)
-      // A schedule must not keep a client from returning to the latest snapshot that it took.
+      // A schedule must not keep a client from returning to the latest snapshot that the client
+      // took.
       .where((row) => row.or([row('scheduled', '=', 0), row('id', '=', snapshotId)]))
       .orderBy('created_at_us', 'desc')
       .executeTakeFirst();

@@ -99,7 +99,7 @@ export function imageActions(core: VolumeCore): readonly Action[] {
   ];
 }
 
-/** These properties describe the source image, and do not apply to the new one. */
+/** These properties describe the source image, and do not apply to the new image. */
 const notInherited = new Set([
   'image_id',
   'image_name',

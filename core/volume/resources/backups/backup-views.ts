@@ -44,7 +44,7 @@ export function backupDetail(
   };
 }
 
-/** Finds those of the backups that have incremental backups built on them. */
+/** Finds which of the backups have incremental backups built on them. */
 export async function readDependents(
   db: Db,
   rows: readonly BackupRow[],

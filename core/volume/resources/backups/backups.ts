@@ -201,7 +201,7 @@ export async function beginBackupDelete(
   if (row.operation_id !== null)
     throw volumeFailure('invalid-backup', { why: 'Backup status must be available or error' });
   const child = await findRow(transaction, 'volume_backup', { parent_id: row.id }, ['id']);
-  // Imported backups have no parent row, but may still need this one's objects.
+  // Imported backups have no parent row, but may still need this backup's objects.
   const others = await backupsSharingContainer(transaction, row);
   const own = row.record_json === null ? undefined : parseRecord(row.record_json).prefix;
   if (child !== undefined || others.some(({ chain }) => own !== undefined && chain.includes(own)))

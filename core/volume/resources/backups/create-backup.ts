@@ -113,7 +113,10 @@ export function checkBackupContainer(core: VolumeCore, projectId: string, contai
   }
 }
 
-/** A volume that has backups there goes on getting them, since a timer may be asking for them. */
+/**
+ * A volume that has backups there keeps getting new backups there, since a timer may be asking for
+ * them.
+ */
 async function refuseWithoutPassphrase(
   core: VolumeCore,
   transaction: Tx,

@@ -104,7 +104,7 @@ async function overwrite(
   });
 }
 
-/** An encrypted volume keeps its key, or gets a new one if that was deleted. */
+/** An encrypted volume keeps its key, or gets a new key if its key was deleted. */
 async function keyFor(
   core: VolumeCore,
   transaction: Tx,

@@ -19,7 +19,7 @@ const failoverBody = closedObject({
   secondary_backend_id: fields.optional(fields.text),
 });
 
-/** A group shows the first of these that one of its volumes has. */
+/** A group shows the first of these statuses that one of its volumes has. */
 const statuses = ['failover-error', 'error', 'failing-over', 'enabling', 'failed-over'];
 
 const invalidGroup = (why: string): Failure =>
@@ -85,7 +85,9 @@ async function failOver(core: VolumeCore, group: GroupRow, body: unknown): Promi
   });
 }
 
-/** The region that the group's types specify. Fails unless all are replicated to it. */
+/**
+ * The region that the group's types specify. Fails unless all types are replicated to that region.
+ */
 async function getTarget(core: VolumeCore, group: GroupRow): Promise<string> {
   const groupType = await findRow(core.db, 'volume_group_type', { id: group.group_type_id });
   const specs = fields.parseMap(groupType?.specs_json ?? '{}');

@@ -13,7 +13,7 @@ import { type Manageable, manageableView } from './manageable.ts';
 
 export interface ManageableKind<S extends TSchema> {
   readonly plural: 'volumes' | 'snapshots';
-  /** The extension's path, which remains beside the one that 3.8 added. */
+  /** The extension's path, which remains beside the path that microversion 3.8 added. */
   readonly olderPath: string;
   readonly policies: { readonly list: string; readonly manage: string };
   readonly body: S;

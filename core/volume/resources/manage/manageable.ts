@@ -1,7 +1,7 @@
 /**
- * Volumes and snapshots that exist only in the engine, because an operator unmanaged them. Those of
- * the command line can be managed once too, which changes their row: scripts for earlier releases
- * do that. A managed resource keeps the engine's ID.
+ * Volumes and snapshots that exist only in the engine, because an operator unmanaged them. Volumes
+ * and snapshots of the command line can be managed once too, which changes their row: scripts for
+ * earlier releases do that. A managed resource keeps the engine's ID.
  */
 import Type from 'typebox';
 import { Value } from 'typebox/value';
@@ -22,7 +22,7 @@ export interface Manageable {
   readonly id: string;
   readonly name: string;
   readonly sizeGib: number;
-  /** Why it cannot be managed, or undefined if it can. */
+  /** Why the resource cannot be managed, or undefined if it can. */
   readonly unsafe: string | undefined;
   readonly managed: boolean;
   /** Set for a snapshot. */
@@ -66,7 +66,7 @@ export async function manageableVolume(
 function unsafe({ state, sealed, encryption }: EngineVolume): string | undefined {
   if (state !== 'ready') return `it is ${state}`;
   if (sealed) return 'it is the backing volume of an image';
-  // Its key is not a project's secret, so this service could not transfer it.
+  // The volume's key is not a project's secret, so this service could not transfer the key.
   return encryption === undefined ? undefined : "it is encrypted with an operator's key";
 }
 

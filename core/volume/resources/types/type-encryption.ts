@@ -15,7 +15,7 @@ import { visibleType } from './types.ts';
 const path = '/types/:type_id/encryption';
 const keySizes = Type.Union([Type.Integer({ minimum: 0 }), Type.String({ pattern: '^[0-9]+$' })]);
 const encryptionFields = {
-  // Some clients always send it, empty when they have none.
+  // Some clients always send this field, and leave it empty when they have no provider.
   provider: Type.Optional(Type.String({ maxLength: 255 })),
   control_location: Type.Optional(
     Type.Union([Type.Literal('front-end'), Type.Literal('back-end')]),

@@ -207,7 +207,7 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   }).flat();
 }
 
-/** Administrators list public types by default. Others list public and granted ones. */
+/** Administrators list public types by default. Other users list public and granted types. */
 function visibility(request: Request) {
   const caller = callerOf(request);
   const requested = request.query.get('is_public');
