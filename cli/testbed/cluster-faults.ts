@@ -1,6 +1,7 @@
 /**
  * Injects faults into a simulated cluster of members, lists them, and heals them. Link faults are
- * recorded in `faults.json`, so that they outlast a reboot; the others are read from the machines.
+ * recorded in `faults.json`, so that they outlast a reboot; other faults are read from the
+ * machines.
  */
 
 import * as fs from 'node:fs';
@@ -27,7 +28,7 @@ const LinkFaults = Type.Array(LinkFault);
 export class ClusterFaults {
   readonly cluster: MemberCluster;
   /** A machine must not lose its cable while its packet rules change. */
-  private readonly turns = new Gate({ name: 'faults', inFlightMax: 1, waitingMax: 100 });
+  private readonly lock = new Gate({ name: 'faults', inFlightMax: 1, waitingMax: 100 });
 
   constructor(cluster: MemberCluster) {
     this.cluster = cluster;
@@ -62,7 +63,7 @@ export class ClusterFaults {
   /** Boots a machine with the link faults and the clock that it had. */
   async start(name: string): Promise<void> {
     const { machine } = this.cluster.get(name);
-    await this.turns.within(async () => {
+    await this.lock.within(async () => {
       await machine.powerOn();
       if (this.links.length > 0) await this.applyLinks(name);
     });
@@ -70,7 +71,7 @@ export class ClusterFaults {
   }
 
   kill(name: string): Promise<void> {
-    return this.turns.within(() => this.cluster.kill(name));
+    return this.lock.within(() => this.cluster.kill(name));
   }
 
   pause(name: string): void {
@@ -83,7 +84,7 @@ export class ClusterFaults {
     this.cluster.get(name).machine.signal('SIGCONT');
   }
 
-  /** Whether it was started before libfaketime was installed. */
+  /** Whether the machine was started before libfaketime was installed. */
   needsRestartForClock(name: string): boolean {
     const { data, clock } = this.cluster.get(name);
     const pid = findRunningPid(dataFolder(data));
@@ -194,7 +195,7 @@ export class ClusterFaults {
   }
 
   private changeLinks(change: (links: LinkFault[]) => LinkFault[]): Promise<void> {
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       const before = this.links;
       const after = change(before);
       writePrivate(systemFiles, this.linksFile, JSON.stringify(after));
@@ -206,7 +207,7 @@ export class ClusterFaults {
     });
   }
 
-  /** The receiver drops a packet, because a sender that drops one reports an error at once. */
+  /** The receiver drops a packet, because a sender that drops a packet reports an error at once. */
   private async applyLinks(name: string): Promise<void> {
     const { cluster } = this;
     const { machine } = cluster.get(name);

@@ -1,6 +1,7 @@
 /**
  * Password hashes: scrypt in the PHC format, `$scrypt$ln=15,r=8,p=1$SALT$HASH`. Each hash includes
- * its parameters, so old ones stay valid. Concurrency is bounded, as each takes 128·N·r bytes.
+ * its parameters, so old hashes stay valid. Concurrency is bounded, as each hash takes 128·N·r
+ * bytes.
  *
  * Hashing is scheduled fairly by tenant, then by account. A login has no token, so its tenant is
  * the client's address: attacks on one account or from one address do not delay other clients.
@@ -25,7 +26,7 @@ const hashBytes = 32;
 // Longer passwords are rejected, since truncation would make distinct passwords equal.
 export const passwordBytesMax = 1024;
 
-/** No password matches it. It stands for the administrator's hash until S3 listens. */
+/** No password matches this hash. It stands for the administrator's hash until S3 listens. */
 export const pendingHash = `$scrypt$ln=4,r=8,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 export class Passwords {
@@ -62,7 +63,7 @@ export class Passwords {
       );
     }
     const salt = this.random.bytes(saltBytes);
-    const hash = await this.inTurn('', () => derive(password, salt, this.parameters));
+    const hash = await this.fairlyQueued('', () => derive(password, salt, this.parameters));
     return render(this.parameters, salt, hash);
   }
 
@@ -70,7 +71,7 @@ export class Passwords {
   async verify(password: string, stored: string | undefined, account = ''): Promise<boolean> {
     const { parameters, salt, hash } = parse(stored ?? this.decoy);
     const usable = Buffer.byteLength(password) <= passwordBytesMax;
-    const derived = await this.inTurn(account, () =>
+    const derived = await this.fairlyQueued(account, () =>
       derive(usable ? password : '', salt, parameters),
     );
     return timingSafeEqual(derived, hash) && usable && stored !== undefined;
@@ -80,7 +81,7 @@ export class Passwords {
     return parse(stored).parameters.costLog2 !== this.parameters.costLog2;
   }
 
-  private async inTurn(account: string, work: () => Promise<Buffer>): Promise<Buffer> {
+  private async fairlyQueued(account: string, work: () => Promise<Buffer>): Promise<Buffer> {
     const tenant = currentTenant();
     const gate = this.accounts.getOrInsertComputed(tenant, () => new FairGate(this.bounds));
     try {

@@ -31,7 +31,7 @@ const forward = steps.flatMap((step) =>
 );
 const ofChild = ['child:begun', 'child:worked', 'child:recorded'];
 const back = [
-  'turned-back',
+  'rollback-begun',
   ...steps.flatMap((step) => ['undone', 'undo-recorded'].map((at) => `${step}:${at}`)),
 ];
 

@@ -6,7 +6,7 @@
  *  2. The step runs, with a deadline and an abort signal.
  *  3. Its result, its `commit` and the move to the next step are one fenced transaction.
  *  4. After a transient failure, the lease is released until the retry. Any other failure undoes
- *     the steps in reverse order, starting with the failed one; an undo is retried indefinitely.
+ *     the steps in reverse order, starting with the failed step; an undo is retried indefinitely.
  *  5. The final state and the workflow's `ended` are one transaction.
  */
 import { Value } from 'typebox/value';
@@ -84,7 +84,10 @@ export class Runner {
     this.current?.abort(reason);
   }
 
-  /** Returns the delay until it is due again; undefined if it has ended or the lease is lost. */
+  /**
+   * Returns the delay until the operation is due again; undefined if it has ended or the lease is
+   * lost.
+   */
   async run(): Promise<number | undefined> {
     for (;;) {
       if (this.stopping === 'lease-lost') return undefined;
@@ -189,7 +192,7 @@ export class Runner {
       const row = await this.parts.store.update(tx, this.lease, {
         starts: this.row.starts + 1,
         step_name: step.name,
-        // Clears earlier wake-ups; a later one may concern a change that this run does not see.
+        // Clears earlier wake-ups; a later wake-up may concern a change that this run does not see.
         due_at_us: noWakeUp,
         updated_at_us: nowUs,
       });
@@ -369,12 +372,12 @@ export class Runner {
     });
     if (this.stopping === 'cancelled') this.stopping = undefined;
     if (this.row.held !== holds.held) this.parts.childrenCancelled(this.row.id);
-    this.parts.reached('turned-back');
+    this.parts.reached('rollback-begun');
     return undefined;
   }
 
   private async undoNext(): Promise<Pause | undefined> {
-    // Children end first, since their resources may depend on those that are undone here.
+    // Children end first, since their resources may depend on the resources that are undone here.
     if (await this.parts.store.hasActiveChildren(this.row.id))
       return { waitMs: this.parts.settings.pollMs };
     const step = this.workflow.steps[this.row.step];

@@ -74,7 +74,7 @@ export const nameColumn = <T extends OptionallyNamed>(
 /** A few words, or one address or ID. */
 const short = /^(.{0,20}|[\w:./-]{0,43})$/;
 
-/** A short text stays on one line. A longer one gets the width for about three. */
+/** A short text stays on one line. A longer text gets the width for about three lines. */
 const CellText = ({ of }: { readonly of: string }) =>
   short.test(of) ? (
     <bdi class="unbroken">{of}</bdi>
@@ -299,7 +299,7 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
             page={page}
             count={all.length}
             paging={paging}
-            turn={(next) => (requestedPage.value = next)}
+            goTo={(next) => (requestedPage.value = next)}
           />
         )}
       </div>
@@ -338,23 +338,23 @@ interface PagerProps {
   readonly page: number;
   readonly count: number;
   readonly paging: Paging<unknown> | undefined;
-  readonly turn: (page: number) => void;
+  readonly goTo: (page: number) => void;
 }
 
 /** Pages through the loaded rows, then asks the server for the adjacent batch. */
-function Pager({ page, count, paging, turn }: PagerProps) {
+function Pager({ page, count, paging, goTo }: PagerProps) {
   const offset = paging?.offset ?? 0;
   const end = Math.min(count, (page + 1) * pageSize);
   const range = `${integer(offset + Math.min(end, page * pageSize + 1))}–${integer(offset + end)}`;
   const previous = () => {
     if (paging?.isLoading) return;
     if (page === 0) paging?.previous?.();
-    turn(page === 0 ? Number.POSITIVE_INFINITY : page - 1);
+    goTo(page === 0 ? Number.POSITIVE_INFINITY : page - 1);
   };
   const next = () => {
     if (paging?.isLoading) return;
     if (end === count) paging?.next?.();
-    turn(end === count ? 0 : page + 1);
+    goTo(end === count ? 0 : page + 1);
   };
   return (
     <div class="pager">

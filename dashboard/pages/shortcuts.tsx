@@ -36,7 +36,7 @@ function onKey(event: KeyboardEvent): void {
   act();
 }
 
-function turn(on: boolean): void {
+function setEnabled(on: boolean): void {
   areOn.value = on;
   localStorage.setItem(remembered, on ? 'on' : 'off');
 }
@@ -55,6 +55,6 @@ export function showShortcuts(): void {
 const Shortcuts = () => (
   <Dialog title={w.keys.title} kind="middle">
     <DetailList of={{ 'Ctrl K': w.palette.title, ...w.keys.single }} />
-    <Checkbox label={w.keys.on} value={areOn.value} set={turn} />
+    <Checkbox label={w.keys.on} value={areOn.value} set={setEnabled} />
   </Dialog>
 );

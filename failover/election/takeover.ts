@@ -1,9 +1,9 @@
 /**
- * Replaces a lost controller where no database elects one. This decides only who tries and when:
- * the takeover itself is fenced, so two attempts at once cost time and nothing else.
+ * Replaces a lost controller where no database elects a controller. This decides only who tries and
+ * when: the takeover itself is fenced, so two attempts at once cost time and nothing else.
  *
- * The successors take turns, in the order that every member derives from the verdict. Time is
- * counted in steps, so that a pause of this process does not look like a long vacancy.
+ * The successors try one at a time, in the order that every member derives from the verdict. Time
+ * is counted in steps, so that a pause of this process does not look like a long vacancy.
  */
 import type { Logger } from '#common';
 import { rankSuccessors } from '#membership/members/liveness/successors';
@@ -28,12 +28,15 @@ export const successionStepMs = 500;
 const waitMs = {
   /** Down or cut off. */
   gone: 3_000,
-  /** It runs and does not lead: it is about to resume after a restart, or is handing over. */
+  /**
+   * The controller runs and does not lead: it is about to resume after a restart, or is handing
+   * over.
+   */
   idle: 10_000,
-  /** It should step down by itself. */
+  /** The controller should step down by itself. */
   unfit: 15_000,
 };
-const turnMs = 8_000;
+const attemptMs = 8_000;
 
 /** Best first. */
 export function listSuccessors({ peers, leadership, shared }: SuccessionParts): string[] {
@@ -68,7 +71,8 @@ export class Takeover {
     const verdict = peers.verdict();
     const controller = leadership.current()?.name ?? peers.self.name;
     if (this.lost !== undefined && stateIn(verdict, this.lost) === 'fit') this.lost = undefined;
-    this.quietMs = leadership.highestTerm() > this.term ? turnMs : this.quietMs - successionStepMs;
+    this.quietMs =
+      leadership.highestTerm() > this.term ? attemptMs : this.quietMs - successionStepMs;
     this.term = leadership.highestTerm();
     if (findLeader(verdict)?.state === 'fit') this.quietMs = 0;
     const cause = this.findVacancy(verdict, controller);
@@ -77,16 +81,17 @@ export class Takeover {
     if (cause !== 'idle') this.lost = controller;
     if (this.vacantMs <= waitMs[cause] || this.quietMs > 0) return;
     const successors = listSuccessors(this.member);
-    const turn = Math.floor((this.vacantMs - waitMs[cause]) / turnMs);
-    if (successors[turn % successors.length] !== peers.self.name) return;
+    const attempt = Math.floor((this.vacantMs - waitMs[cause]) / attemptMs);
+    if (successors[attempt % successors.length] !== peers.self.name) return;
     context.log.warn({ controller, cause }, 'taking over from the controller');
-    this.quietMs = turnMs;
+    this.quietMs = attemptMs;
     await this.takeOver();
   }
 
   private findVacancy(verdict: Verdict, controller: string): keyof typeof waitMs | undefined {
     const { peers, leadership } = this.member;
-    // The second of two members has no vote, and cannot tell a dead first one from a broken link.
+    // The second of two members has no vote, and cannot tell a dead first member from a broken
+    // link.
     const mayAct = verdict.members.length >= 3 && isConnected(verdict, peers.self.name);
     if (!mayAct || leadership.isLeading()) return undefined;
     const leader = findLeader(verdict);

@@ -3,8 +3,8 @@
  *
  *  1. The controller confirms that the other replicas hold everything.
  *  2. The device closes.
- *  3. The map's epoch rises, which ends every repair pass. One that began while the old disk was
- *     being refilled would otherwise declare the new one complete.
+ *  3. The map's epoch rises, which ends every repair pass. A pass that began while the old disk was
+ *     being refilled would otherwise declare the new disk complete.
  *  4. `devices/dN` is pointed at the empty folder, and the device opens there, marked as refilling.
  *  5. The epoch rises again, which gives clients the new device and starts the refill.
  *
@@ -46,12 +46,13 @@ const mapMsMax = 60_000;
 const pollMs = 1000;
 
 export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
-  const turns = new KeyedLocks();
-  // One at a time, since each is checked against the state that the last one left.
+  const locks = new KeyedLocks();
+  // The calls run one at a time, since each is checked against the state that the previous call
+  // left.
   const withDevice = <T>(name: string, work: (own: Own) => Promise<T>) =>
-    turns.within('', () => work(getOwn(parts, name)));
+    locks.within('', () => work(getOwn(parts, name)));
   return {
-    'disk-add': (request) => turns.within('', () => addDisks(parts, request)),
+    'disk-add': (request) => locks.within('', () => addDisks(parts, request)),
     'disk-stop': ({ device, force = false }) =>
       withDevice(device, async (own) => {
         await parts.callController('disk-check', { device, action: 'stop', force });

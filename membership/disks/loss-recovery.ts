@@ -168,7 +168,7 @@ export function previewOf(cause: string, missing: readonly string[], losses: rea
   ].join('\n');
 }
 
-/** `--accept-loss` must not look like a remedy for what it leaves as it is. */
+/** `--accept-loss` must not look like a remedy for what it does not repair. */
 export function refuseNeedlessLoss(missing: readonly string[]): void {
   if (missing.length === 0) return;
   const message = `Nothing was changed: there is no loss to accept, since all data is available without ${missing.join(', ')}. \`pileus status\` says how to bring them back or remove them`;
@@ -179,9 +179,9 @@ export function refuseNeedlessLoss(missing: readonly string[]): void {
 export function soleRecovery(
   parts: RecoveryParts,
 ): (acceptLoss: boolean) => Promise<RecoverReport> {
-  const turns = new Gate({ name: 'recovery', inFlightMax: 1, waitingMax: 4 });
+  const lock = new Gate({ name: 'recovery', inFlightMax: 1, waitingMax: 4 });
   return (acceptLoss) =>
-    turns.within(async () => {
+    lock.within(async () => {
       const { membership } = parts;
       if (membership.isMember) {
         const message = 'This member is still starting. See pileus status, and retry';

@@ -1,6 +1,6 @@
 /**
- * The encrypted copy of the cluster record on each data disk (docs/formats/record-copy.md).
- * With the master key, any one of them has all keys and settings of the cluster.
+ * The encrypted copy of the cluster record on each data disk (docs/formats/record-copy.md). With
+ * the master key, any one copy has all keys and settings of the cluster.
  */
 
 import { hash, hkdfSync } from 'node:crypto';
@@ -55,7 +55,7 @@ export function decodeRecordCopy(bytes: Buffer, keys: readonly Buffer[]): Record
   return { only: text.startsWith('storage\n') ? 'storage' : 'all', state };
 }
 
-/** With those of former master keys. */
+/** Includes the copies that former master keys have encrypted. */
 export async function readRecordCopies({ files }: FolderAccess, paths: readonly string[]) {
   const read = async (path: string) => {
     const names = (await ifReadable(files.promises.readdir(path))) ?? [];
@@ -70,7 +70,7 @@ export function readCurrentCopy({ files, clock }: FolderAccess, path: string) {
   return unlessHung(path, read, clock);
 }
 
-/** An empty copy stands for a master key that had none. */
+/** An empty copy stands for a master key that had no copy. */
 export function keepFormerCopy({ disk }: FolderAccess, path: string, copy: Buffer): Promise<void> {
   return replaceWhole(disk, join(path, `record-${hash('sha256', copy).slice(0, 16)}.enc`), copy);
 }
@@ -92,7 +92,7 @@ export interface RecordCopiesParts {
 /** Writes in the background, so that no data disk delays an election. */
 export class RecordCopies {
   private readonly parts: RecordCopiesParts;
-  private readonly turns = new KeyedLocks();
+  private readonly locks = new KeyedLocks();
   /** By device: the disk and the entry of its copy. */
   private readonly written = new Map<number, string>();
 
@@ -106,7 +106,7 @@ export class RecordCopies {
    */
   async write(copy: RecordCopy, marks: ReadonlyMap<number, string>): Promise<number> {
     const { folder, log, masterKeys } = this.parts;
-    // Invariant: a former key opens no copy that has its successor.
+    // Invariant: a former key opens no copy that contains the key's successor.
     const { committed, accepted } = copy.state;
     const masterKey = masterKeys.findKeyOfRecord(Object.keys(committed.value.files));
     const isPending = masterKeys.findKeyOfRecord(Object.keys(accepted.value.files)) !== masterKey;
@@ -120,7 +120,7 @@ export class RecordCopies {
       // An unmounted disk leaves an empty folder, which must stay empty.
       if ((await findDisk(folder, path))?.mark !== mark) return;
       const write = () =>
-        this.turns.within(device, async () => {
+        this.locks.within(device, async () => {
           if (!this.written.get(id)) await this.keepForeign(path);
           const bytes = encodeRecordCopy(copy, masterKey, this.parts.random);
           await replaceWhole(folder.disk, join(path, recordCopyFile), bytes);
@@ -139,7 +139,7 @@ export class RecordCopies {
     return [...marks].filter(([id, mark]) => this.written.get(id) === versionOf(mark)).length;
   }
 
-  /** Its key may still turn up. */
+  /** Keeps a copy that no known key opens, because its key may still be found. */
   private async keepForeign(path: string): Promise<void> {
     const { folder, masterKeys } = this.parts;
     const present = await ifReadable(folder.files.promises.readFile(join(path, recordCopyFile)));

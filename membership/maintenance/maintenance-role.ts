@@ -19,13 +19,13 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
   const maintenance = new Maintenance(member);
   const upgrade = new RollingUpgrade(member);
   const drain = new AutomaticDrain(member);
-  const turn = new Gate({ name: 'maintenance', inFlightMax: 1, waitingMax: 16 });
+  const lock = new Gate({ name: 'maintenance', inFlightMax: 1, waitingMax: 16 });
   const controller = () => leadership.current()?.name ?? peers.self.name;
   type Calls = Pick<RollingUpgrade, 'begin'>;
 
   offerAgent(member);
   offerSettingsCheck(member);
-  peers.offer<Calls>(service, { begin: (request) => turn.within(() => upgrade.begin(request)) });
+  peers.offer<Calls>(service, { begin: (request) => lock.within(() => upgrade.begin(request)) });
   member.addCalls({
     'upgrade-start': async (...call) => {
       const request = await stageUpgrade(member, ...call);
@@ -33,11 +33,11 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
     },
   });
   member.addControllerCalls({
-    'maintenance-start': (request) => turn.within(() => maintenance.start(request)),
+    'maintenance-start': (request) => lock.within(() => maintenance.start(request)),
     'maintenance-show': async ({ name }) => maintenance.show(name),
-    'maintenance-end': ({ name }) => turn.within(() => maintenance.end(name)),
+    'maintenance-end': ({ name }) => lock.within(() => maintenance.end(name)),
     'upgrade-status': async () => upgrade.report(),
-    'upgrade-abort': () => turn.within(() => upgrade.abort()),
+    'upgrade-abort': () => lock.within(() => upgrade.abort()),
   });
   member.addStatus(
     async () =>
@@ -52,7 +52,7 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
     if (leadership.isLeading()) await maintenance.pass();
     await (leadership.isLeading() ? upgrade.pass() : upgrade.takeOverFromOlder());
   };
-  const run = (signal: AbortSignal) => unlessStopped(turn.within(pass), signal);
+  const run = (signal: AbortSignal) => unlessStopped(lock.within(pass), signal);
   repeatPoll({ clock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
   const drainPass = (signal: AbortSignal) => drain.pass(signal);
   repeatPoll({ clock, name: 'automatic drain', everyMs: 2_000, log, run: drainPass }, opened);

@@ -37,7 +37,7 @@ export function findSharedAddress(shared: SharedState): string | undefined {
 
 export class MemberAddress implements SharedAddress {
   private readonly parts: AddressParts;
-  private readonly turns = new Gate({ name: 'shared address', inFlightMax: 1, waitingMax: 100 });
+  private readonly lock = new Gate({ name: 'shared address', inFlightMax: 1, waitingMax: 100 });
   private inCertificates: string | undefined;
   private inCatalog: string | undefined;
 
@@ -64,7 +64,9 @@ export class MemberAddress implements SharedAddress {
     return this.parts.listen(host);
   }
 
-  /** For a control plane that is starting. It is restarted when the address changes. */
+  /**
+   * For a control plane that is starting. The control plane is restarted when the address changes.
+   */
   takeForCatalog(): string | undefined {
     this.inCatalog = this.get();
     return this.inCatalog;
@@ -73,7 +75,7 @@ export class MemberAddress implements SharedAddress {
   /** Brings this member up to date with the record. */
   follow(): Promise<void> {
     const { leadership, refreshCertificates, refreshClientFiles } = this.parts;
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       const host = this.get();
       if (host !== this.inCertificates) await refreshCertificates();
       this.inCertificates = host;

@@ -17,7 +17,10 @@ export interface ControllerConnectionParts {
   readonly role: 'storage' | 'front';
   /** Where a storage node serves its devices. */
   readonly address?: ClusterPort;
-  /** Tried in turn: a member that is not the controller closes the connection. */
+  /**
+   * The addresses are tried one at a time: a member that is not the controller closes the
+   * connection.
+   */
   controllers(): readonly ClusterPort[];
   readonly tls: TlsIdentity;
   readonly log: Logger;
@@ -32,7 +35,9 @@ export interface ControllerConnectionParts {
   readonly witness?: NodeWitness;
   /** Called after each failed attempt to reach the controller. */
   onUnreachable?(): void;
-  /** The controller's release cannot run beside this one, so this node must stop serving. */
+  /**
+   * The controller's release cannot run beside this node's release, so this node must stop serving.
+   */
   refused(mismatch: Failure): void;
 }
 
@@ -58,7 +63,7 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
     hello: async (args: unknown) => {
       mismatch = releaseMismatch('The controller', Value.Parse(ProgramIdentity, args).version);
       outage.over();
-      // The controller refuses this answer in turn, shows that in `node list`, and disconnects.
+      // The controller then refuses this answer too, shows that in `node list`, and disconnects.
       return { name, role, version, address: parts.address };
     },
     ...workCalls(parts.work),
@@ -72,9 +77,9 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
     },
   };
   const outage = new OutageLog('the controller', log);
-  for (let turn = 0; !signal.aborted; turn++) {
+  for (let attempt = 0; !signal.aborted; attempt++) {
     const controllers = parts.controllers();
-    const controller = controllers[turn % controllers.length];
+    const controller = controllers[attempt % controllers.length];
     if (controller === undefined) return;
     try {
       const socket = await connectToController(controller, { tls: parts.tls, clock }, signal);

@@ -5,10 +5,10 @@
  *  1. `lead`: a quorum promises to refuse older terms, and the newest entry among them is stored
  *     again under the new term.
  *  2. `update`: the controller stores the next entry, then a quorum does. That commits it.
- *  3. Members learn committed entries from the controller or from each other. Only those take
- *     effect.
+ *  3. Members learn committed entries from the controller or from each other. Only committed
+ *     entries take effect.
  *
- * An entry that changes the voters needs a majority of both the old and the new ones.
+ * An entry that changes the voters needs a majority of both the old and the new voters.
  */
 import { Failure, Gate } from '#common';
 
@@ -59,7 +59,7 @@ export interface RecordParts<Value> {
   changed(): void;
 }
 
-/** A member whose stored state may have gone back must not vote from it. */
+/** A member whose stored state may have been rolled back must not vote from that state. */
 export interface Voter {
   hasVote(): boolean;
   /** Restores the vote on the operator's word. */
@@ -83,11 +83,11 @@ const isTransition = ({ voters, formerVoters }: Entry<unknown>) =>
   voters.join() !== formerVoters.join();
 
 export class ReplicatedRecord<Value> {
-  /** Invariant: it changes only after the new state is durable. */
+  /** Invariant: `state` changes only after the new state is durable. */
   state: RecordState<Value>;
   voter: Voter | undefined;
   private readonly parts: RecordParts<Value>;
-  private readonly turns = new Gate({ name: 'cluster record', inFlightMax: 1, waitingMax: 1_000 });
+  private readonly lock = new Gate({ name: 'cluster record', inFlightMax: 1, waitingMax: 1_000 });
   private readonly saves = new Gate({ name: 'record file', inFlightMax: 1, waitingMax: 10_000 });
   private led: Ballot | undefined;
 
@@ -151,7 +151,7 @@ export class ReplicatedRecord<Value> {
         if (isNewer(accepted, this.state.accepted)) await this.store({ accepted });
       });
     }
-    // It may have used serials of its own term that none of them has seen.
+    // This member may have used serials of its own term that no other member has seen.
     const { term, controller } = this.state.promised;
     if (controller === this.parts.self) await this.raisePromise({ term: term + 1, controller });
   }
@@ -166,7 +166,7 @@ export class ReplicatedRecord<Value> {
    * rewrites the newest reachable value, and only the new value's voters count.
    */
   lead(term: number, force?: (value: Value) => Value): Promise<Position> {
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       const ballot = { term, controller: this.parts.self };
       this.led = undefined;
       if (force !== undefined) await this.voter?.trust();
@@ -203,7 +203,7 @@ export class ReplicatedRecord<Value> {
 
   /** A change that fails for lack of a quorum may still take effect under the next `lead`. */
   update(change: (value: Value) => Value): Promise<void> {
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       const { led } = this;
       if (led === undefined || !this.isLeading) throw notTheController();
       const value = change(this.value);

@@ -28,7 +28,7 @@ import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { findRotation } from './rotation-file.ts';
 
 export interface OwnCertificate {
-  /** The base name of its `.pem` and `.key` files. */
+  /** The base name of the certificate's `.pem` and `.key` files. */
   readonly file: string;
   readonly name: string;
   readonly hosts?: readonly string[];
@@ -43,7 +43,10 @@ const pollEveryMs = 10_000;
 
 export type SigningContext = Pick<ProcessContext, 'clock' | 'random' | 'clusterId'>;
 
-/** A wrong clock causes no renewal, and a certificate that was dated ahead by one is replaced. */
+/**
+ * A wrong clock causes no renewal, and a certificate that was dated ahead by a wrong clock is
+ * replaced.
+ */
 export function isRenewalDue(certificate: string, clock: Clock, days = renewDays): boolean {
   const { validFromDate, validToDate } = new X509Certificate(certificate);
   const isPostdated = clock.isConfirmed() && validFromDate.getTime() > clock.latestUs() / 1000;
@@ -121,7 +124,7 @@ export async function reloadCertificates(clock: Clock): Promise<void> {
 
 /**
  * Updates `tls` in place: now, every hour, and soon after the time has been confirmed, which may
- * reveal years of power-off. Each new connection reads it.
+ * reveal years of power-off. Each new connection reads `tls`.
  */
 export function keepRenewed(
   tls: TlsIdentity,
@@ -132,8 +135,8 @@ export function keepRenewed(
   }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock: Clock },
   opened: AsyncDisposableStack,
 ): TlsIdentity {
-  const turns = new Gate({ name: 'certificate renewal', inFlightMax: 1, waitingMax: 1_000 });
-  const run = () => turns.within(async () => updateIdentity(tls, await renew()));
+  const lock = new Gate({ name: 'certificate renewal', inFlightMax: 1, waitingMax: 1_000 });
+  const run = () => lock.within(async () => updateIdentity(tls, await renew()));
   const loaded = loadedBy(clock);
   loaded.set(tls, run);
   opened.defer(async () => void loaded.delete(tls));

@@ -48,16 +48,16 @@ let step: Promise<unknown> = Promise.resolve();
 let log: Logger | undefined;
 let isStopping = false;
 
-function inTurn<T>(work: () => Promise<T>): Promise<T> {
-  const turn = step.then(work, work);
-  step = turn;
-  return turn;
+function oneAtATime<T>(work: () => Promise<T>): Promise<T> {
+  const next = step.then(work, work);
+  step = next;
+  return next;
 }
 
 function stop(): void {
   if (isStopping) return;
   isStopping = true;
-  void inTurn(async () => {
+  void oneAtATime(async () => {
     await opened.disposeAsync();
     // Libraries may leave handles open. All of our own data is closed and synced.
     process.exit(0);
@@ -68,7 +68,7 @@ const open: ControlRoot['open'] = async (handover) => {
   const context = contextOf(handover);
   const data = remoteDataPlane(handover.data);
   const base = await openIdentity({ ...handover.parts, folder, data, context }, opened);
-  return { openServices: () => inTurn(() => serve(base, handover)) };
+  return { openServices: () => oneAtATime(() => serve(base, handover)) };
 };
 
 async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedControlPlane> {
@@ -96,13 +96,13 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
     replaceCertificate: async (pair) => data.tls?.tls.replace(pair),
     info: plane.info,
     listen: () =>
-      inTurn(async () => {
+      oneAtATime(async () => {
         // The certificate may have been renewed before `replaceCertificate` was available.
         const pair = await handover.data.tls?.currentPair();
         if (pair !== undefined) data.tls?.tls.replace(pair);
         await plane.listen();
       }),
-    startWork: () => inTurn(plane.startWork),
+    startWork: () => oneAtATime(plane.startWork),
   };
 }
 
@@ -145,13 +145,13 @@ function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): Da
 
 dieWithParent(Number(parent));
 process.on('SIGTERM', stop);
-// A terminal signals the whole process group, but the data plane decides when this one stops.
+// A terminal signals the whole process group, but the data plane decides when this process stops.
 process.on('SIGINT', () => undefined);
 const served: ControlRoot = {
   ping: async (timeline) => {
     processTime.timeline = timeline;
   },
-  open: (handover) => inTurn(() => open(handover)),
+  open: (handover) => oneAtATime(() => open(handover)),
 };
 const link = new RpcChannel(new Socket({ fd: linkDescriptor }), {
   peer: 'data plane',

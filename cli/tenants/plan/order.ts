@@ -1,19 +1,20 @@
 /**
- * The order of a run. Up to the turn access only narrows, and after it access only widens, so each
- * state allows no more than the cloud did before the run, or no more than it does afterwards.
+ * The order of a run. Up to the pivot access only narrows, and after the pivot access only widens,
+ * so each state allows no more than the cloud did before the run, or no more than it does
+ * afterwards.
  *
  * 1. `prepare` gives nobody access, and comes first because the cloud may refuse it.
  * 2. `narrow` allows nothing new.
- * 3. `turn` is one write that narrows and widens, such as that of a policy.
+ * 3. `pivot` is one write that narrows and widens, such as the write of a policy.
  * 4. `widen` refuses nothing that was allowed.
  *
- * Two turns that bear on one request would allow a mixture of both versions. The bucket's policy
- * then keeps the turn, and the other change narrows to its `interim` and widens from there.
+ * Two pivots that bear on one request would allow a mixture of both versions. The bucket's policy
+ * then keeps the pivot, and the other change narrows to its `interim` and widens from there.
  */
 import type { Call } from '../connection.ts';
 import { Mistake } from '../file/yaml-document.ts';
 
-const stages = ['prepare', 'narrow', 'turn', 'widen'] as const;
+const stages = ['prepare', 'narrow', 'pivot', 'widen'] as const;
 
 /**
  * The order within a stage. Buckets precede users, because a change of a bucket reads the IAM users
@@ -41,34 +42,34 @@ export interface Change {
   readonly kind: (typeof kinds)[number];
   readonly name: string;
   readonly details?: readonly string[];
-  /** The consequences for which it must be confirmed. */
+  /** The consequences for which the change must be confirmed. */
   readonly asks?: readonly string[];
   readonly warning?: string | undefined;
   readonly steps: Steps;
-  /** For a turn that concerns one user. `make` allows only what both versions do, if it can. */
+  /** For a pivot that concerns one user. `make` allows only what both versions do, if it can. */
   readonly interim?: { readonly user: string; readonly make: Make | Mistake } | undefined;
 }
 
 export interface Step {
   readonly change: Change;
   readonly make: Make;
-  /** It completes the change. */
+  /** This step completes the change. */
   readonly isLast: boolean;
 }
 
-export const inTurn =
+export const inSequence =
   (...all: readonly (Make | undefined)[]): Make =>
   async (call) => {
     for (const make of all) await make?.(call);
   };
 
-/** In the order in which they are completed, and with at most one turn for any request. */
+/** The changes in the order in which they are completed, with at most one pivot for any request. */
 export function ordered(changes: readonly Change[], mistakes: Mistake[]): Change[] {
-  const turning = changes.filter(({ steps }) => steps.turn);
-  const byUser = Map.groupBy(turning, ({ interim }) => interim?.user);
+  const pivoting = changes.filter(({ steps }) => steps.pivot);
+  const byUser = Map.groupBy(pivoting, ({ interim }) => interim?.user);
   const alone = changes.map((change): Change => {
     const { kind, steps, interim } = change;
-    if (interim === undefined || steps.turn === undefined) return change;
+    if (interim === undefined || steps.pivot === undefined) return change;
     // A request has one key, but all policies of its user.
     const rivals = kind === 'policy' ? (byUser.get(interim.user)?.length ?? 0) - 1 : 0;
     if (rivals === 0 && !byUser.has(undefined)) return change;
@@ -76,7 +77,10 @@ export function ordered(changes: readonly Change[], mistakes: Mistake[]): Change
       mistakes.push(interim.make);
       return change;
     }
-    const [narrow, widen] = [inTurn(steps.narrow, interim.make), inTurn(steps.turn, steps.widen)];
+    const [narrow, widen] = [
+      inSequence(steps.narrow, interim.make),
+      inSequence(steps.pivot, steps.widen),
+    ];
     return { ...change, steps: { prepare: steps.prepare, narrow, widen } };
   });
   return stepsOf(alone).flatMap(({ change, isLast }) => (isLast ? change : []));

@@ -4,7 +4,7 @@ import { resources } from '../../commands/buckets/quota.ts';
 import type { Call } from '../connection.ts';
 import { bucketSettings, ruleFields } from '../file/declarations.ts';
 import type { Values } from '../file/forms.ts';
-import { type Change, inTurn, type Make } from './order.ts';
+import { type Change, inSequence, type Make } from './order.ts';
 import type { Difference, Plan } from './plan.ts';
 import { findPolicyChange, storedText } from './plan-policy.ts';
 import { planPublic, type BucketSubject as Subject } from './plan-public.ts';
@@ -79,11 +79,11 @@ function planBucket(plan: Plan, subject: Subject): void {
   if (present === undefined || details.length > 0)
     plan.changes.push({
       ...{ action: present ? 'change' : 'create', kind: 'bucket', name: container, details, asks },
-      steps: present ? { prepare: set, narrow, widen } : { widen: inTurn(create, set, widen) },
+      steps: present ? { prepare: set, narrow, widen } : { widen: inSequence(create, set, widen) },
     });
   if (policy === undefined) return;
   const isOpened = wanted.public !== 'off' && wanted.publicAccessBlock === undefined;
-  const turn: Make = (call) =>
+  const pivot: Make = (call) =>
     call('tenant-policy-set', { ...named, policy: storedText(plan, policy.document), isOpened });
   const isAdmitting = isOpened || !blocks.includes('RestrictPublicBuckets');
   plan.changes.push({
@@ -94,7 +94,7 @@ function planBucket(plan: Plan, subject: Subject): void {
       ...(policy.isByAddress ? ['it admits anyone from the addresses that it names'] : []),
     ],
     // A new bucket is created with its policy.
-    steps: present ? { turn } : { widen: inTurn() },
+    steps: present ? { pivot } : { widen: inSequence() },
   });
 }
 

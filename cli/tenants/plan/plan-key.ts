@@ -3,14 +3,14 @@ import { randomSecret, systemRandom } from '#common/random';
 import { type Key, keyFields, projectKeyFields, type User } from '../file/declarations.ts';
 import { Mistake } from '../file/yaml-document.ts';
 import { secretOf } from '../read-cloud.ts';
-import { type Change, inTurn, type Make } from './order.ts';
+import { type Change, inSequence, type Make } from './order.ts';
 import type { Plan } from './plan.ts';
 
 export interface UserSubject {
   readonly name: string;
   /** The project of an IAM user. */
   readonly iam: string | undefined;
-  /** As commands name it. */
+  /** The user, as commands name it. */
   readonly reference: string;
   readonly wanted: User | undefined;
   readonly present: User | undefined;
@@ -89,16 +89,16 @@ const setting =
 const suspension = ({ key, changed }: KeySubject): Make | undefined =>
   changed.suspended ? (call) => call('user-key-suspend', { key }) : undefined;
 
-/** Without its secret, a key gets one that nobody knows. */
+/** Without its secret, a key gets a secret that nobody knows. */
 function creating(plan: Plan, subject: KeySubject): Pick<Change, 'steps'> {
   const { terms, secret, wanted, present } = subject;
   const all = { project: terms.project, keyName: terms.name, expiresAtMs: terms.expires };
-  const reserve = inTurn(setting(subject, all), suspension(subject));
+  const reserve = inSequence(setting(subject, all), suspension(subject));
   const widen = setting(subject, { ...all, secret });
   // If the cloud refuses the key, its predecessor must not have been removed.
   const succeeds = plan.prunes && present?.keys?.keys().some((one) => !wanted?.keys?.has(one));
   if (succeeds) return { steps: { prepare: reserve, widen } };
-  return { steps: { widen: terms.suspended ? inTurn(reserve, widen) : widen } };
+  return { steps: { widen: terms.suspended ? inSequence(reserve, widen) : widen } };
 }
 
 function changing(
@@ -109,21 +109,21 @@ function changing(
   const { key, terms, secret, changed, reference: user } = subject;
   const isSooner = (changed.expires ?? Infinity) < (present.expires ?? Infinity);
   const move = changed.project === undefined ? undefined : stageOfMove(plan, subject, present);
-  const at = (stage: 'narrow' | 'turn' | 'widen', change: object) => {
+  const at = (stage: 'narrow' | 'pivot' | 'widen', change: object) => {
     const all = { ...change, project: move === stage ? terms.project : undefined };
     return Object.values(all).some((one) => one !== undefined) ? setting(subject, all) : undefined;
   };
   const expiry = { expiresAtMs: changed.expires };
   const narrow = at('narrow', { keyName: changed.name, ...(isSooner && expiry) });
-  const turns = secret !== undefined || move === 'turn';
+  const pivots = secret !== undefined || move === 'pivot';
   const cause = `the key ${key} moves to another project while a bucket policy changes. Give its secret, or make the two changes in separate runs`;
   const make = secretOf(terms)
     ? setting(subject, { secret: randomSecret(systemRandom, 30) })
     : new Mistake(plan.file.lineOf(subject.wanted?.keys, key), cause);
   return {
     steps: {
-      narrow: narrow || changed.suspended ? inTurn(suspension(subject), narrow) : undefined,
-      turn: turns ? at('turn', { secret: secretOf(terms) }) : undefined,
+      narrow: narrow || changed.suspended ? inSequence(suspension(subject), narrow) : undefined,
+      pivot: pivots ? at('pivot', { secret: secretOf(terms) }) : undefined,
       widen: at('widen', isSooner ? {} : expiry),
     },
     interim: { user, make },
@@ -133,5 +133,5 @@ function changing(
 /** A key opens nothing while its user has no role in its project. */
 function stageOfMove(plan: Plan, subject: KeySubject, present: Key) {
   if (!subject.present?.roles?.has(subject.terms.project ?? '')) return 'narrow';
-  return losesRole(plan, subject, present.project) ? 'widen' : 'turn';
+  return losesRole(plan, subject, present.project) ? 'widen' : 'pivot';
 }

@@ -39,7 +39,7 @@ export function findPolicyChange(
   if (wanted === null) return { action: 'remove', document: null, ...nobody };
   const document = plan.cloud.policyOf(JSON.stringify(wanted));
   const principals = principalsIn(document);
-  // A stored name is bound to its former user, and must be stored again for a new one.
+  // A stored name is bound to its former user, and must be stored again for a new user.
   const isRebound = principals.some(
     (user) => hasUser(plan.file.tenants, user) && !hasUser(plan.cloud, user),
   );
@@ -73,14 +73,14 @@ export function strangersIn(policy: Policy | null | undefined, bucket: string): 
   return { isPublic, isByAddress: !isPublic && admitsByAddress(statements) };
 }
 
-/** Call it in a step: a new project has its ID only after it was created. */
+/** Call this in a step: a new project has its ID only after it was created. */
 export const storedText = ({ cloud }: Plan, policy: Policy | null): string | null =>
   policy === null ? null : renderPolicy(policy, (name) => cloud.projectIds.get(name) ?? name);
 
 /** For an IAM user's policy. */
 export function stageOf(former: Policy | null, next: Policy | null): Stage {
   if (isNarrower(former, next)) return 'widen';
-  return isNarrower(next, former) ? 'narrow' : 'turn';
+  return isNarrower(next, former) ? 'narrow' : 'pivot';
 }
 
 /** The Deny statements of both versions together may exceed the limits of a policy. */

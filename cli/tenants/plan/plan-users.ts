@@ -3,7 +3,7 @@ import { type TenantRole, tenantRoles } from '#core/control/calls/tenant-call-ta
 import { type User, userFields } from '../file/declarations.ts';
 import type { Policy } from '../file/policy.ts';
 import { passwordOf } from '../read-cloud.ts';
-import { type Change, inTurn, type Make } from './order.ts';
+import { type Change, inSequence, type Make } from './order.ts';
 import type { Plan } from './plan.ts';
 import { planKey, rolesOf, type UserSubject as Subject } from './plan-key.ts';
 import {
@@ -124,7 +124,7 @@ function planUser(
   };
   const ofNew = isPrincipal
     ? { prepare: create, widen: restrict }
-    : { widen: inTurn(create, restrict) };
+    : { widen: inSequence(create, restrict) };
   plan.changes.push({
     ...{ action: present ? 'change' : 'create', kind: 'user', name: reference, details, asks },
     steps: present ? { narrow: restrict, widen: changed.enabled ? enable : undefined } : ofNew,
@@ -180,7 +180,7 @@ function planPolicies(plan: Plan, { name, iam, reference, present }: Subject, { 
         call('tenant-user-policy-set', { name, iam, policyName, policy: storedText(plan, policy) });
     // A new user has no key yet.
     const stage = present ? stageOf(former, change.document) : 'widen';
-    const interim = stage === 'turn' ? store(storableInterim(former, change.document)) : undefined;
+    const interim = stage === 'pivot' ? store(storableInterim(former, change.document)) : undefined;
     plan.changes.push({
       ...{ action: change.action, kind: 'policy', name: `${policyName} of ${reference}` },
       steps: { [stage]: store(change.document) },
@@ -189,7 +189,9 @@ function planPolicies(plan: Plan, { name, iam, reference, present }: Subject, { 
   }
 }
 
-/** Only of the users and in the projects that the file names, since others may have other files. */
+/**
+ * Covers only the users and projects that the file names, since other files may describe the rest.
+ */
 function planOmitted(plan: Plan, subject: Subject): void {
   const { wanted, present, reference } = subject;
   const isNamed = (project = '') =>

@@ -1,6 +1,6 @@
 /**
- * Token signing keys: one signs, and all verify. A key is stored before its first use, and a
- * process reloads the keys when it sees an unknown one, so rotation ends no session.
+ * Token signing keys: one key signs, and all keys verify. A key is stored before its first use, and
+ * a process reloads the keys when it sees an unknown key, so rotation ends no session.
  *
  * Joined regions share one key, but each prefers a region key. Its private part is encrypted a
  * second time, so that the other regions store it and cannot use it.
@@ -26,7 +26,9 @@ export interface KeyringOptions {
 export interface KeyLabels {
   /** The ID of the only region that has ever had the private key. */
   readonly region?: string;
-  /** Of a shared key: the IDs of the regions that had been removed when it was created. */
+  /**
+   * Only on a shared key: the IDs of the regions that had been removed when the key was created.
+   */
   readonly removed?: readonly string[];
 }
 
@@ -37,9 +39,12 @@ interface SigningKey {
   readonly region: string | undefined;
 }
 
-/** The retirement time of a region key in use. Release 0.3 would sign with a key that has none. */
+/**
+ * The retirement time of a region key in use. Release 0.3 would sign with a key that has no
+ * retirement time.
+ */
 const inUseUs = Number.MAX_SAFE_INTEGER;
-/** Twice as many as the directory of regions keeps. */
+/** Twice as many removals as the directory of regions keeps. */
 const removedMax = 64;
 
 // Limits the queries that forged key IDs can cause. Rotation also raises the epoch, so a new key
@@ -146,15 +151,15 @@ export class Keyring {
   }
 
   async reload(): Promise<void> {
-    const turn = ++this.lastStarted;
+    const load = ++this.lastStarted;
     const rows = await this.options.db
       .selectFrom('identity_token_key')
       .selectAll()
       .orderBy('created_at_us', 'desc')
       .execute();
     // A slow query must not bring back keys that were deleted meanwhile.
-    if (turn < this.lastLoaded) return;
-    this.lastLoaded = turn;
+    if (load < this.lastLoaded) return;
+    this.lastLoaded = load;
     this.verifying = new Map(rows.map((row) => [row.kid, publicKeyOf(jwkOf(row.public_key))]));
     const shared = rows.find((row) => row.retired_at_us === null);
     if (shared?.kid !== this.shared?.kid) this.shared = shared && this.open(shared);
@@ -199,7 +204,7 @@ export class Keyring {
     try {
       return row.kid === this.own?.kid || this.decrypt(row) !== '';
     } catch (error) {
-      // Another region's sealing key has encrypted it.
+      // Another region's sealing key has encrypted the private key.
       if (isFailure(error, 'corrupt')) return false;
       throw error;
     }

@@ -20,7 +20,7 @@ import type { SqliteWriteLock } from './write-lock.ts';
 export interface ThreadDriverOptions {
   readonly client: Executor;
   /** The lock on the write connection. */
-  readonly turns: SqliteWriteLock;
+  readonly writeLock: SqliteWriteLock;
   readonly clock: Clock;
   readonly transactionTimeoutMs: number;
 }
@@ -98,11 +98,11 @@ class ThreadConnection implements DatabaseConnection {
   }
 
   async begin(): Promise<void> {
-    await this.options.turns.enter('transaction');
+    await this.options.writeLock.enter('transaction');
     try {
       await this.options.client.execute('write', 'begin immediate', []);
     } catch (error) {
-      this.options.turns.leave();
+      this.options.writeLock.leave();
       throw error;
     }
     const deadline = this.options.clock.after(this.options.transactionTimeoutMs, () => {
@@ -114,18 +114,19 @@ class ThreadConnection implements DatabaseConnection {
   async finish(how: 'commit' | 'rollback'): Promise<void> {
     const { transaction } = this;
     this.transaction = { name: 'none' };
-    // The deadline has rolled it back already, so only a commit must fail.
+    // The deadline has rolled the transaction back already, so only a commit must fail.
     if (transaction.name === 'expired' && how === 'commit') throw expiredFailure();
     if (transaction.name !== 'open') return;
     transaction.deadline.cancel();
     try {
       await this.options.client.execute('write', how, []);
     } catch (error) {
-      // A failed commit (full disk) leaves the transaction open. The next writer must not get it.
+      // A failed commit (full disk) leaves the transaction open. The next writer must not inherit
+      // that transaction.
       if (how === 'commit') await this.options.client.execute('write', 'rollback', []);
       throw error;
     } finally {
-      this.options.turns.leave();
+      this.options.writeLock.leave();
     }
   }
 
@@ -136,7 +137,7 @@ class ThreadConnection implements DatabaseConnection {
     if (this.transaction.name === 'expired') return Promise.reject(expiredFailure());
     if (this.transaction.name === 'open') return run('write');
     if (isSelect(query)) return run('read');
-    return this.options.turns.within('statement', () => run('write'));
+    return this.options.writeLock.within('statement', () => run('write'));
   }
 
   private async expire(): Promise<void> {
@@ -148,7 +149,7 @@ class ThreadConnection implements DatabaseConnection {
       // SQLite rolls back on close. Any other error is a bug, and stays an unhandled rejection.
       if (!(error instanceof Failure) || error.kind !== 'closed') throw error;
     } finally {
-      this.options.turns.leave();
+      this.options.writeLock.leave();
     }
   }
 }

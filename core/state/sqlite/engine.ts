@@ -10,7 +10,7 @@ import { type CommitLog, LoggingExecutor } from './commit-log.ts';
 import { sqliteThreadDialect } from './dialect.ts';
 import { SqliteWriteLock } from './write-lock.ts';
 
-// Enough for all fixed statements. Any beyond that are prepared again.
+// Enough for all fixed statements. Statements beyond that number are prepared again.
 const statementsMax = 500;
 
 export interface SqliteOptions {
@@ -35,14 +35,14 @@ export async function sqliteEngine({
     { path, busyTimeoutMs: settings.busyTimeoutMs, statementsMax },
     settings.waitingMax,
   );
-  const turns = new SqliteWriteLock(settings.waitingMax);
-  commitLog?.bind?.((work) => turns.within('transaction', work));
+  const writeLock = new SqliteWriteLock(settings.waitingMax);
+  commitLog?.bind?.((work) => writeLock.within('transaction', work));
   const db = new Kysely<unknown>({
     dialect: sqliteThreadDialect({
       client: commitLog === undefined ? client : new LoggingExecutor(client, commitLog),
       clock,
       transactionTimeoutMs: settings.transactionTimeoutMs,
-      turns,
+      writeLock,
     }),
     plugins: [insertObserverPlugin],
   });

@@ -20,9 +20,9 @@ export class SqliteWriteLock {
   }
 
   /** Every `enter` needs one `leave`. */
-  enter(turn: WriterKind): Promise<void> {
+  enter(kind: WriterKind): Promise<void> {
     if (this.holder === undefined) {
-      this.holder = turn;
+      this.holder = kind;
       return Promise.resolve();
     }
     const { statement, transaction } = this.queues;
@@ -39,20 +39,20 @@ export class SqliteWriteLock {
       );
     }
     return new Promise((resolve) => {
-      this.queues[turn].push(resolve);
+      this.queues[kind].push(resolve);
     });
   }
 
   leave(): void {
     const other = this.holder === 'statement' ? 'transaction' : 'statement';
-    const turn = this.queues[other].length > 0 ? other : this.holder;
-    const admit = turn && this.queues[turn].shift();
-    this.holder = admit && turn;
+    const kind = this.queues[other].length > 0 ? other : this.holder;
+    const admit = kind && this.queues[kind].shift();
+    this.holder = admit && kind;
     admit?.();
   }
 
-  async within<T>(turn: WriterKind, work: () => Promise<T>): Promise<T> {
-    await this.enter(turn);
+  async within<T>(kind: WriterKind, work: () => Promise<T>): Promise<T> {
+    await this.enter(kind);
     try {
       return await work();
     } finally {

@@ -55,7 +55,7 @@ export function Diagram() {
   const positions = layoutOf({ items, appliances, wires: present });
   const { width, height } = sizeOf(positions);
   const from = items.find(({ id }) => id === chosen.value);
-  const turn = (one: Item | undefined, other: Item): void => {
+  const choose = (one: Item | undefined, other: Item): void => {
     const wire = one && may('networks') ? connectionBetween(one, other) : undefined;
     if (wire === undefined) chosen.value = one?.id === other.id ? undefined : other.id;
     else plan.value = toggleConnection(plan.value, present, wire);
@@ -113,7 +113,7 @@ export function Diagram() {
           {items.map((resource) => (
             <Node
               key={resource.id}
-              {...{ resource, from, turn }}
+              {...{ resource, from, choose }}
               place={positions.get(resource.id)}
               isJoined={isJoined(from, resource, drawn, planned)}
             />
@@ -141,7 +141,7 @@ function freeName(taken: readonly Named[]): string {
   return `router-${number}`;
 }
 
-/** Whether the two are connected after the plan; undefined if they cannot be. */
+/** Whether the two nodes are connected after the plan; undefined if they cannot be. */
 function isJoined(
   from: Item | undefined,
   resource: Item,
@@ -166,10 +166,10 @@ interface NodeProps {
   readonly place: NodePosition | undefined;
   readonly from: DiagramNode | undefined;
   readonly isJoined: boolean | undefined;
-  readonly turn: (one: Item | undefined, other: Item) => void;
+  readonly choose: (one: Item | undefined, other: Item) => void;
 }
 
-function Node({ resource, place, from, isJoined: joined, turn }: NodeProps) {
+function Node({ resource, place, from, isJoined: joined, choose }: NodeProps) {
   if (place === undefined) return null;
   const { id, name, kind } = resource;
   const isChosen = from?.id === id;
@@ -188,15 +188,15 @@ function Node({ resource, place, from, isJoined: joined, turn }: NodeProps) {
       aria-pressed={isChosen}
       title={label}
       draggable
-      onClick={() => turn(from, resource)}
+      onClick={() => choose(from, resource)}
       onDragStart={(event) => {
         event.dataTransfer?.setData('text/plain', id);
-        if (!isChosen) turn(undefined, resource);
+        if (!isChosen) choose(undefined, resource);
       }}
       onDragOver={(event) => joined !== undefined && event.preventDefault()}
       onDrop={(event) => {
         event.preventDefault();
-        turn(from, resource);
+        choose(from, resource);
       }}
     >
       <Icon name={icons[kind]} /> <bdi>{name || id}</bdi>

@@ -36,7 +36,7 @@ export function addDeviceCalls(parts: AddDeviceParts): MembershipHandlers<'ring-
   const { core, reconciler } = parts;
   const find = (name: string) => core.record.value.members.find((one) => one.name === name);
   core.mesh.offer<DeviceCalls>('devices', {
-    add: (name, _, open) => reconciler.turns.within(() => addToRing(parts, find(name), open)),
+    add: (name, _, open) => reconciler.lock.within(() => addToRing(parts, find(name), open)),
   });
   return { 'ring-add-device': (request) => addDevice(parts, request) };
 }
@@ -74,7 +74,7 @@ async function addToRing(
   const [id = 0] = data.deviceIds.allocate(membership.map, 1);
   await core.commit();
   const devices = [...member.devices, ...(await open(id))];
-  // If the ring is blocked for lack of devices, the reconciler gives this one its weight.
+  // If the ring is blocked for lack of devices, the reconciler gives the new device its weight.
   const isPlaced = member.isPlaced && !reconciler.isBlocked;
   await core.commit((record) => withMember(record, member.id, { devices, isPlaced }));
   await reconciler.updateMap(closing.signal);

@@ -52,19 +52,19 @@ export class ControllerRole {
     this.client = new ControllerClient(core, process, () => leadership.isWorking);
     this.shared = openSharedState(core, this.client);
     const removeDead: AdmissionParts['removeDead'] = (member) =>
-      // Its data folder is gone, and with it the secrets.
+      // The member's data folder is gone, and so are the secrets in it.
       removeMember({ ...parts, reconciler }, member, { mayDrain: false, keepSecrets: true });
     core.mesh.offer<AdmissionCalls>('admission', {
       admit: (application) =>
-        reconciler.turns.within(() =>
+        reconciler.lock.within(() =>
           admit({ ...parts, joinChecks, removeDead, reconciler }, application),
         ),
     });
   }
 
   /**
-   * Resumes this member's term, if it was the controller. `openRoles` runs once before that, and
-   * not while the member is still joining.
+   * Resumes this member's term, if it was the controller. `openRoles` runs once before the term
+   * resumes, and not while the member is still joining.
    */
   async start(openRoles: () => Promise<void>, opened: AsyncDisposableStack): Promise<void> {
     const { core, leadership, shared } = this;

@@ -41,7 +41,7 @@ export function memberCalls(
     'node-remove': async (args, report) => {
       const member = find(args.name);
       if (member === undefined) return (await removeNode?.(args, report)) ?? {};
-      return reconciler.turns.within(() => removeMember(parts, member, args));
+      return reconciler.lock.within(() => removeMember(parts, member, args));
     },
     'node-list': async (...call) =>
       [
@@ -84,12 +84,12 @@ interface RemovalOptions {
   readonly keepSecrets?: boolean;
 }
 
-/** The members notice at different moments that one was powered off. */
+/** The members notice at different moments that a member was powered off. */
 const verdictMs = 8_000;
 
 /**
- * A live member is drained first. A dead one loses its vote and its name at once, and its replicas
- * are rebuilt on the others.
+ * A live member is drained first. A dead member loses its vote and its name at once, and its
+ * replicas are rebuilt on the others.
  */
 export async function removeMember(
   { core, data, reconciler }: MemberCallsParts,

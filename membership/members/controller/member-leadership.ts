@@ -16,14 +16,16 @@ export interface LeadershipParts {
   cutRelays(): void;
 }
 
-/** A lost majority may have issued maps that no survivor has, and storage nodes may hold those. */
+/**
+ * A lost majority may have issued maps that no survivor has, and storage nodes may hold those maps.
+ */
 const lostEpochsMax = 10_000;
 /** How long forwarded requests may delay a stop. */
 const relaysMsMax = 5_000;
 
 export class MemberLeadership implements Leadership {
   private readonly parts: LeadershipParts;
-  private readonly turns = new Gate({ name: 'leadership', inFlightMax: 1, waitingMax: 100 });
+  private readonly lock = new Gate({ name: 'leadership', inFlightMax: 1, waitingMax: 100 });
   private readonly ready = Promise.withResolvers<void>();
   /** Set while this member acts as the controller. */
   private work: AsyncDisposableStack | undefined;
@@ -34,12 +36,12 @@ export class MemberLeadership implements Leadership {
     this.parts = parts;
     const { changes, record, log } = parts.core;
     // Nothing starts before the roles have opened.
-    void this.turns.within(() => this.ready.promise);
+    void this.lock.within(() => this.ready.promise);
     changes.add(() => {
       if (this.work === undefined || record.isLeading) return;
       log.warn(record.state.promised, 'this member is no longer the controller');
       const stopped = this.stop('kill');
-      this.turns
+      this.lock
         .within(() => stopped)
         .catch((err: unknown) => log.error({ err }, 'the controller did not stop cleanly'));
     });
@@ -68,7 +70,7 @@ export class MemberLeadership implements Leadership {
   ): Promise<void> {
     const { core } = this.parts;
     const { record, mesh } = core;
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       if (core.closing.signal.aborted || core.entry === undefined) throw notTheController();
       const isForced = lost.length > 0 || rewriteMap !== undefined;
       if (this.work !== undefined && this.current().term === term && !isForced) return;
@@ -91,10 +93,10 @@ export class MemberLeadership implements Leadership {
   async resign(how?: 'orderly'): Promise<void> {
     const { record } = this.parts.core;
     this.hasResigned = true;
-    if (how === 'orderly') await this.turns.within(() => this.stopProcess(how));
+    if (how === 'orderly') await this.lock.within(() => this.stopProcess(how));
     record.resign();
     // Repeated, because a `lead` may be in progress.
-    await this.turns.within(async () => {
+    await this.lock.within(async () => {
       const stopped = this.stop('kill');
       record.resign();
       await stopped;
@@ -102,7 +104,7 @@ export class MemberLeadership implements Leadership {
   }
 
   whileStopped(work: () => Promise<void>): Promise<void> {
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       await this.stopProcess('orderly');
       try {
         await work();
@@ -136,7 +138,7 @@ export class MemberLeadership implements Leadership {
     const { core } = this.parts;
     const { promised, committed } = core.record.state;
     const isOwn = [promised, committed].every((one) => one.controller === core.mesh.self.name);
-    const isIdle = this.work === undefined && this.turns.inUse === 0 && !this.hasResigned;
+    const isIdle = this.work === undefined && this.lock.inUse === 0 && !this.hasResigned;
     const isElected = this.election?.isAutomatic() === true;
     const mayVote = core.entry !== undefined && core.record.hasVote;
     if (isOwn && isIdle && mayVote && !isElected && core.hasQuorum())
@@ -164,7 +166,7 @@ export class MemberLeadership implements Leadership {
       this.parts.startWork(work);
       if (!record.isLeading || core.closing.signal.aborted) throw notTheController();
     } catch (error) {
-      // Its database may be incomplete, so it does not resume by itself.
+      // This member's database may be incomplete, so the member does not resume by itself.
       this.hasResigned ||= prepare !== undefined;
       record.resign();
       identity.replica.follow();

@@ -6,7 +6,7 @@
  *     becomes active.
  *  2. The map gets the members' nodes and the term, and the ring their addresses.
  *  3. A ring change fills new members, drains departing ones, and puts each device into the zone
- *     and region of its member. A running one is redirected.
+ *     and region of its member. A running change is redirected.
  *  4. Members and devices that have left the ring are dropped from the record.
  */
 
@@ -55,8 +55,8 @@ const hasAny = (ring: Ring | undefined, ids: readonly number[]) =>
   ids.some((id) => ring?.devices[id] !== undefined);
 
 export class Reconciler {
-  /** Held by every change of the members or their devices. */
-  readonly turns = new Gate({ name: 'member changes', inFlightMax: 1, waitingMax: 100 });
+  /** This lock is held by every change of the members or their devices. */
+  readonly lock = new Gate({ name: 'member changes', inFlightMax: 1, waitingMax: 100 });
   /** The members have too few devices or too little space for the ring that they should have. */
   isBlocked = false;
   readonly removalChecks: ((member: Member) => Promise<void>)[] = [];
@@ -73,7 +73,7 @@ export class Reconciler {
   }
 
   step(signal: AbortSignal): Promise<'idle'> {
-    return this.turns.within<'idle'>(async () => {
+    return this.lock.within<'idle'>(async () => {
       if (!this.core.hasQuorum()) return 'idle';
       await this.recordAddresses();
       await this.recordDisks();
@@ -157,7 +157,7 @@ export class Reconciler {
   ): Promise<void> {
     const { membership } = this.core;
     const { change } = this.data;
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       const growth = await this.findGrowth();
       await change.redirect(async () => {
         if (dead.some((id) => (membership.map.next?.devices[id]?.weight ?? 0) > 0))
@@ -208,7 +208,7 @@ export class Reconciler {
   private async activate(): Promise<void> {
     const { core } = this;
     for (const member of core.record.value.members) {
-      // It will vote on identity, so it must have a copy.
+      // The member will vote on identity, so it must have a copy of identity.
       const hasCopy = (core.mesh.others.get(member.name)?.last?.identity.term ?? 0) > 0;
       if (member.state !== 'joining' || !hasCopy) continue;
       this.isBlocked = false;
@@ -306,7 +306,7 @@ export class Reconciler {
     return (await this.measured(target, signal)).plannedBytes > waveBytes;
   }
 
-  /** It would wait for dead devices for ever, and keep the operator from adding a disk. */
+  /** The change would wait for dead devices for ever, and keep the operator from adding a disk. */
   private async cancelChange(signal: AbortSignal): Promise<void> {
     const { core, data } = this;
     await data.change.redirect(async () => {
@@ -349,7 +349,7 @@ export class Reconciler {
       const devices = keptDevices(member, ring);
       if (member.state === 'leaving') {
         if (hasAny(ring, idsOf([member])) || member.id === core.mesh.self.id) continue;
-        // It may have got a server or a local volume during the drain.
+        // The member may have got a server or a local volume during the drain.
         await this.checkRemoval(member);
         await core.commit((record) => withoutMembers(record, [member.name]));
       } else if (devices.length < member.devices.length)

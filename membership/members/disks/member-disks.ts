@@ -1,4 +1,7 @@
-/** Compares this member's disks with the cluster record, and keeps a copy of that on each. */
+/**
+ * Compares this member's disks with the cluster record, and keeps a copy of the record on each
+ * disk.
+ */
 
 import { Failure, KeyedLocks, type Random, repeatPoll } from '#common';
 import { isHung } from '#common/system/unless-hung';
@@ -30,7 +33,7 @@ export class MemberDisks {
   private readonly copies: RecordCopies;
   /** The devices that the record has given to this member since its start. */
   private readonly owned = new Set<number>();
-  private readonly turns = new KeyedLocks();
+  private readonly locks = new KeyedLocks();
 
   constructor(parts: MemberDisksParts) {
     this.parts = parts;
@@ -45,7 +48,7 @@ export class MemberDisks {
 
   /** Reads no disk while the record is right and has been copied. */
   review(): Promise<void> {
-    return this.turns.within('', async () => {
+    return this.locks.within('', async () => {
       const { core, folder, only } = this.parts;
       const inUse = readDevicesInUse(folder);
       const marks = new Map<number, string>();
@@ -58,7 +61,7 @@ export class MemberDisks {
     });
   }
 
-  /** Lets go of a disk that was replaced meanwhile, or has moved to another member. */
+  /** Releases a disk that was replaced meanwhile, or has moved to another member. */
   private async isKept(id: number, mark: string): Promise<boolean> {
     const { core, folder, ownDevices } = this.parts;
     const owner = findOwner(core.record.value, id);

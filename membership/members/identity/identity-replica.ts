@@ -3,7 +3,7 @@
  *
  *  1. A member uses its copy only under a lease: within the last `leaseMs`, the heartbeats of a
  *     quorum showed no newer version.
- *  2. A member that sees a newer version in a heartbeat fetches it from that peer.
+ *  2. A member that sees a newer version in a heartbeat fetches that version from that peer.
  *  3. The controller acknowledges a change when a quorum has stored it, and every other member has
  *     stored it too or has lost its lease.
  *
@@ -67,7 +67,7 @@ export const isNewerCopy = (one: CopyVersion, other: CopyVersion): boolean =>
 
 export class IdentityReplica {
   private readonly parts: ReplicaParts;
-  private readonly turns = new Gate({ name: 'identity copy', inFlightMax: 1, waitingMax: 10_000 });
+  private readonly lock = new Gate({ name: 'identity copy', inFlightMax: 1, waitingMax: 10_000 });
   private readonly confirmedMs = new Map<string, number>();
   private readonly answeredMs = new Map<string, number>();
   private readonly startedMs: number;
@@ -111,7 +111,7 @@ export class IdentityReplica {
     if (isNewer(accepted, this.newestHeard ?? this.parts.entry())) this.newestHeard = accepted;
     // A member without a copy does not count towards a lease.
     if (version.term === 0) return;
-    if (isNewerCopy(version, store.version) && this.turns.waiting === 0)
+    if (isNewerCopy(version, store.version) && this.lock.waiting === 0)
       await this.catchUp(member, version).then(
         () => reportSuccess(log, work),
         (error: unknown) => reportFailure(log, work, error),
@@ -125,10 +125,10 @@ export class IdentityReplica {
     const { clock, store } = this.parts;
     const electedMs = clock.monotonicMs();
     const isComplete = await this.waitUntil(() => this.isConfirmedSince(electedMs));
-    await this.turns.within(async () => {
+    await this.lock.within(async () => {
       this.leading = { term, serial };
       const version = { term, serial, count: 0 };
-      // Otherwise the control plane completes it from the database.
+      // Otherwise the control plane completes the copy from the database.
       if (isComplete && isNewerCopy(version, store.version)) await store.setVersion(version);
     });
   }
@@ -138,11 +138,11 @@ export class IdentityReplica {
     this.leading = undefined;
   }
 
-  /** Distributes a change to the file. Resolves when no member can serve without it. */
+  /** Distributes a change to the file. Resolves when no member can serve without the change. */
   async publish(): Promise<void> {
     const { self, clock } = this.parts;
     const needed = ++this.changes;
-    const version = await this.turns.within(() => this.versionWith(needed));
+    const version = await this.lock.within(() => this.versionWith(needed));
     const ownAges = this.ages();
     const stored = await this.parts.send(version);
     if (version.term !== this.parts.promisedTerm()) throw notTheController();
@@ -163,10 +163,12 @@ export class IdentityReplica {
     return this.ages();
   }
 
-  /** Before the voters change: a quorum of the new ones must have every acknowledged change too. */
+  /**
+   * Before the voters change: a quorum of the new voters must have every acknowledged change too.
+   */
   async catchUpWith(member: string): Promise<void> {
     if (member === this.parts.self) return this.confirm();
-    await this.turns.within(async () => {
+    await this.lock.within(async () => {
       if (this.leading !== undefined) throw notTheController();
       await this.parts.store.fetch(member);
     });
@@ -174,7 +176,7 @@ export class IdentityReplica {
 
   /** Runs `repair` unless the control plane owns the file. */
   whileFollowing(repair: () => Promise<void>): Promise<void> {
-    return this.turns.within(async () => {
+    return this.lock.within(async () => {
       if (this.leading === undefined) await repair();
     });
   }
