@@ -112,3 +112,26 @@ test('requests and their bytes count as work, and a fast transfer as a stream', 
     expect([sumOf(counts.work), sumOf(counts.streaming)]).toEqual([total, 1]);
   }
 });
+
+test('a fast transfer is no stream once its connection has closed', async () => {
+  const { clock, counts, workers } = processOf([1], true);
+  const connection = { bytesWritten: 10 * 1024 * 1024, destroyed: true };
+  workers[0]?.begin(connection);
+  workers[0]?.end(connection);
+  await clock.advance(200);
+  expect([sumOf(counts.active), sumOf(counts.streaming)]).toEqual([0, 0]);
+});
+
+test('the last response of a connection counts as load, and only the excess is closed', async () => {
+  const { clock, counts, workers } = processOf([1, 1], true);
+  const downloads = Array.from({ length: 8 }, () => ({ bytesWritten: 0 }));
+  for (const download of downloads) workers[0]?.begin(download);
+  let closing = 0;
+  for (const download of downloads) {
+    await clock.advance(100);
+    if (workers[0]?.sheds(download)) closing += 1;
+  }
+  for (const download of downloads) download.bytesWritten += 10 * 1024 * 1024;
+  await clock.advance(100);
+  expect([sumOf(counts.work), sumOf(counts.streaming), closing]).toEqual([8 * 81, 8, 4]);
+});

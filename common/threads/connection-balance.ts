@@ -54,6 +54,8 @@ export class ConnectionBalance {
   private readonly active = new Map<Connection, 'begun' | 'lasting' | 'ended'>();
   /** The bytes of each connection that have been counted as work. */
   private readonly counted = new WeakMap<Connection, number>();
+  /** Connections that close after their present response. They are load until then. */
+  private readonly closing = new WeakSet<Connection>();
   private rotation = 0;
   private isLooking = false;
   private excess = 0;
@@ -80,6 +82,7 @@ export class ConnectionBalance {
   begin(connection: Connection): void {
     this.addWork(1);
     this.active.set(connection, 'begun');
+    this.closing.delete(connection);
     this.look();
   }
 
@@ -87,7 +90,7 @@ export class ConnectionBalance {
   sheds(connection: Connection): boolean {
     if (this.excess === 0 && !this.isDraining) return false;
     this.excess = Math.max(0, this.excess - 1);
-    this.active.delete(connection);
+    this.closing.add(connection);
     return true;
   }
 
@@ -107,10 +110,13 @@ export class ConnectionBalance {
 
   private check(): void {
     const { counts, self, wasBusy } = this.parts;
-    let [own, streaming] = [0, 0];
+    let [own, staying, streaming] = [0, 0, 0];
     for (const [connection, state] of this.active) {
+      const isClosing = this.closing.has(connection);
       // A client that connects for each request is still one client.
-      if (connection.destroyed !== true) own += 1;
+      const isGone = connection.destroyed === true || (isClosing && state === 'ended');
+      if (!isGone) own += 1;
+      if (!isGone && !isClosing) staying += 1;
       const bytes = this.takeBytes(connection);
       this.addWork(bytes / bytesPerRequest);
       if (state === 'lasting' || bytes >= streamingBytes) streaming += 1;
@@ -120,9 +126,9 @@ export class ConnectionBalance {
     Atomics.store(counts.active, self, own);
     Atomics.store(counts.streaming, self, streaming);
     const share = this.shareOf(sumOf(counts.active));
-    this.excess = wasBusy() ? Math.max(0, Math.ceil((own - share) / 2)) : 0;
+    this.excess = wasBusy() ? Math.max(0, Math.ceil((staying - share) / 2)) : 0;
     this.isLooking = false;
-    if (own > 0 || this.active.size > 0) this.look();
+    if (own + streaming + this.active.size > 0) this.look();
   }
 
   /** The most of the process's connections that this worker should have. */
