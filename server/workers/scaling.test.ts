@@ -15,6 +15,8 @@ interface Phase {
   readonly ceiling?: number;
   /** Cheap requests, such as GETs after PUTs, have a higher rate. */
   readonly speed?: number;
+  /** A connection moves to an added worker only between two requests of this length. */
+  readonly requestSeconds?: number;
 }
 
 interface Outcome {
@@ -40,14 +42,18 @@ function run(cores: number, phases: readonly Phase[], { seed = 1, ...limits } = 
     const { clients = 500, streams = 0, demand = 99, penalty = 2.5, ceiling = 99 } = phase;
     const samples = Array.from({ length: (phase.seconds * 1000) / sampleMs }, () => {
       const cost = serving === 1 ? 1 : penalty * (nowMs - grownMs < coldMs ? 1.5 : 1);
-      const threads = Math.min(serving, clients);
+      const hasMoved = nowMs - grownMs >= 1000 * (phase.requestSeconds ?? 0);
+      const threads = hasMoved ? Math.min(serving, clients) : 1;
       const rate = Math.min(Math.min(threads, cores) / cost, demand, ceiling);
       // A thread that waits for a core is busy, and smaller groups use up the time below a ceiling.
       const busy = rate === demand ? rate * cost : threads;
       const cpu = Math.min(busy, cores);
       work += rate * (phase.speed ?? 1) * (1 + noise * (2 * random.unit() - 1));
       nowMs += sampleMs;
-      const utilizations = Array(serving).fill(busy / serving);
+      const loaded = hasMoved ? serving : 1;
+      const utilizations = Array(serving)
+        .fill(0)
+        .fill(busy / loaded, 0, loaded);
       const load = { utilizations, clients, streams, work, idleCores: cores - cpu };
       const [before, next] = [serving, scaling.next({ ...load, isSettling: false }, nowMs)];
       if (next > before) grownMs = nowMs;
@@ -140,6 +146,13 @@ test('eight clients stay with one worker, also after a burst', () => {
 test('a few long transfers get a worker each, as far as cores are idle', () => {
   const transfers = [{ seconds: 10, clients: 4, streams: 4, penalty: 1 }];
   expect([1.9, 3, 32].flatMap((cores) => workersAfter(cores, transfers))).toEqual([1, 3, 4]);
+});
+
+test('transfers that outlast a trial get workers when their connections move', () => {
+  const long = { clients: 20, streams: 20, penalty: 1, requestSeconds: 40 };
+  expect(run(8, [{ ...long, seconds: 50 }])[0]).toMatchObject({ workers: 7, changes: 1 });
+  const endless = { ...long, seconds: 310, requestSeconds: hour };
+  expect(run(8, [endless, { ...endless, seconds: 10 }])[1]?.workers).toBe(1);
 });
 
 test('workers that the load does not need are given up', () => {

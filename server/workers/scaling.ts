@@ -51,6 +51,8 @@ interface Trial {
   readonly rate: number;
   /** The periods in which nothing was settling. */
   calmPeriods: number;
+  /** The periods in which the added workers still waited for connections. */
+  waitedPeriods: number;
 }
 
 /** The trials of one direction since the last that made progress. */
@@ -87,6 +89,9 @@ const rememberedPeriods = 15;
 /** New workers run unoptimized code for their first seconds. */
 const calmPeriodsMax = 8;
 const periodsMax = 30;
+/** A worker below this utilization has no connection, and costs little. */
+const unusedUtilization = 0.1;
+const waitedPeriodsMax = 300;
 const firstWaitMs = 15_000;
 const waitMsMax = 480_000;
 /** A rate that differs by this factor is another load, for which the wait is shorter. */
@@ -167,7 +172,7 @@ export class Scaling {
       const to = isSmall('more') ? Math.ceil((from + most) / 2) : most;
       // A load that alternates between cheap and costly requests must not pass for a gain.
       const best = Math.max(rate, bestRateOf(this.periods.slice(-rememberedPeriods)));
-      return { direction: 'more', from, to, rate: best, calmPeriods: 0 };
+      return { direction: 'more', from, to, rate: best, calmPeriods: 0, waitedPeriods: 0 };
     }
     if (from === workersMin || !this.isDue('fewer', rate, nowMs)) return undefined;
     // Taking back a whole step of growth delays requests, so it is tried once for each load.
@@ -176,7 +181,7 @@ export class Scaling {
     if (isDoubted) this.confirmedRate = rate;
     const share = isDoubted ? 1 / growthFactor : isSmall('fewer') ? 3 / 4 : 1 / 2;
     const to = Math.max(workersMin, Math.min(useful, Math.floor(from * share)));
-    return { direction: 'fewer', from, to, rate, calmPeriods: 0 };
+    return { direction: 'fewer', from, to, rate, calmPeriods: 0, waitedPeriods: 0 };
   }
 
   private isDue(direction: Direction, rate: number, nowMs: number): boolean {
@@ -191,8 +196,11 @@ export class Scaling {
     return nowMs - backoff.endedMs >= dueMs;
   }
 
-  private judge(trial: Trial, { isSettling }: Load, nowMs: number): number {
-    if (!isSettling) trial.calmPeriods += 1;
+  private judge(trial: Trial, load: Load, nowMs: number): number {
+    if (trial.waitedPeriods < waitedPeriodsMax && awaitsConnections(trial, load)) {
+      trial.waitedPeriods += 1;
+      this.periods = this.periods.slice(-calmPeriodsMax);
+    } else if (!load.isSettling) trial.calmPeriods += 1;
     // The workers of a trial may have failed to start.
     const isKept = this.serving === trial.to && verdictOn(trial, this.periods);
     if (isKept === undefined) return trial.to;
@@ -231,6 +239,15 @@ export class Scaling {
     this.light = undefined;
     return workers;
   }
+}
+
+/** A connection moves only between requests, so long transfers reach added workers late. */
+function awaitsConnections({ from }: Trial, { utilizations, clients, streams }: Load): boolean {
+  return (
+    2 * streams > clients &&
+    Math.max(...utilizations) > busyUtilization &&
+    utilizations.slice(from).some((utilization) => utilization < unusedUtilization)
+  );
 }
 
 /** Whether to keep the change, or undefined to measure on. Connections move in the first period. */
