@@ -20,14 +20,19 @@ export interface MachineLoadReport {
   readonly memory_used_bytes: readonly number[];
 }
 
-/** Some systems list no CPUs. */
-export function readMachineLoad(): MachineLoad {
-  const times = os.cpus().map((cpu) => cpu.times);
+/**
+ * The total comes from the clock, because Node.js omits the time in which an idle CPU waits for a
+ * disk. Some systems list no CPUs.
+ */
+export function readMachineLoad(
+  times = os.cpus().map((cpu) => cpu.times),
+  uptimeMs = Number(process.hrtime.bigint() / 1_000_000n),
+): MachineLoad {
   const busyMs = times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0);
   return {
     hostname: os.hostname(),
     busyMs,
-    totalMs: times.reduce((sum, { idle }) => sum + idle, busyMs),
+    totalMs: times.length * uptimeMs,
     memoryUsedBytes: os.totalmem() - os.freemem(),
     memoryBytes: os.totalmem(),
   };
