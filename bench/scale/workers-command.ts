@@ -16,7 +16,7 @@ const costMax = 1.3;
 const help = `
 Three clouds get PUTs and GETs of 4 KiB in turn: one with a single worker, one with the default
 settings, and one with cloud.workers set to --workers. The exit status is 1 if a request fails, or if
-a cloud takes over ${costMax} times the CPU time of one worker without a higher rate.`;
+a cloud takes over ${costMax} times the CPU time of one worker, and has at most ${costMax} times its rate.`;
 
 export function workersCommand(print: (text: string) => void, log: (line: string) => void) {
   const command = new Command('workers')
