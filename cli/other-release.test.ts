@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { silentLogger } from '#common';
+import { noObservers, silentLogger } from '#common';
 import { systemNet } from '#common/net';
 import { withCode } from '#common/testing/failures';
 import { version } from '#membership/version';
@@ -68,7 +68,11 @@ test.each([
 ])('from a command of release %s, the cloud runs %s %i times', async (release, name, times) => {
   const socketPath = (await folderThatAnswers()).path('run', 'own.sock');
   const handler = vi.fn(async () => 'done');
-  const server = await serveControl(socketPath, handler, { log: silentLogger, net: systemNet });
+  const server = await serveControl(socketPath, handler, {
+    log: silentLogger,
+    observers: noObservers,
+    net: systemNet,
+  });
   onTestFinished(() => server.close());
   const headers = release === undefined ? {} : { [releaseHeader]: release };
   const announced = await new Promise((resolve, reject) => {

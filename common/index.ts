@@ -68,6 +68,7 @@ export { inParallel } from './work/in-parallel.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export { JobPauses } from './work/job-pauses.ts';
 export * from './work/jobs.ts';
+export * from './work/observers.ts';
 export type { ProcessContext } from './work/process-context.ts';
 export { readAhead } from './work/read-ahead.ts';
 export {

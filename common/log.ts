@@ -1,23 +1,10 @@
 /** Structured logging with pino. Each module gets a child logger with its name. */
 import { type Logger as PinoLogger, pino } from 'pino';
 import { messageOf } from './failure.ts';
-import type { Idleness } from './work/idleness.ts';
-import type { JobPauses } from './work/job-pauses.ts';
 import { LogFile } from './work/log-file.ts';
-import { reportFailure, reportSuccess, type WorkHealth } from './work/work-health.ts';
+import type { WorkHealth } from './work/work-health.ts';
 
-/**
- * Where the background work of a process reports besides the log. Every loop has a logger, so none
- * is left out for lack of wiring. Without them, as in most tests, nothing is recorded or slowed.
- */
-export interface WorkObservers {
-  readonly work?: WorkHealth | undefined;
-  readonly idleness?: Idleness | undefined;
-  readonly pauses?: JobPauses | undefined;
-}
-
-/** A child has the observers of its parent. */
-export type Logger = PinoLogger & WorkObservers;
+export type Logger = PinoLogger;
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
@@ -27,13 +14,15 @@ const secretPaths = ['password', 'secret', 'secretKey', 'token', 'key', 'authori
   (name) => [name, `*.${name}`, `headers["x-auth-${name}"]`],
 );
 
-export interface LogOptions extends WorkObservers {
+export interface LogOptions {
   readonly level: LogLevel;
   /** A file path. The default is `stream`, or else standard output. */
   readonly file?: string;
   readonly stream?: { write(line: string): void };
   /** At this size the file replaces `FILE.1`, so the log takes at most twice as much. */
   readonly fileBytesMax?: number;
+  /** Where a failure to write `file` is reported. */
+  readonly health?: WorkHealth;
 }
 
 const fileBytesMaxDefault = 64 * 1024 * 1024;
@@ -57,12 +46,11 @@ export function createLogger(options: LogOptions): Logger {
           path: options.file,
           bytesMax: options.fileBytesMax ?? fileBytesMaxDefault,
           onWrite: (error) =>
-            error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
+            error === undefined
+              ? options.health?.succeeded(work)
+              : options.health?.failed(work, error),
         });
-  const root = withMergedBindings(pino(settings, file ?? options.stream));
-  const { idleness, pauses } = options;
-  const log: Logger = Object.assign(root, { work: options.work, idleness, pauses });
-  return log;
+  return withMergedBindings(pino(settings, file ?? options.stream));
 }
 
 /** pino lists the errors of an `AggregateError`, but not the two of a failed clean-up. */

@@ -1,7 +1,7 @@
 /** Prometheus metrics. Each module declares its own on the registry that it is given. */
 import { AggregatorRegistry, Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { Logger } from './log.ts';
 import { addProcessMetrics } from './system/process-metrics.ts';
+import type { Idleness } from './work/idleness.ts';
 
 export { Counter, Gauge, Histogram };
 export type Metrics = Registry;
@@ -10,13 +10,13 @@ interface MetricsOptions {
   /** Includes the process's CPU, memory and event loop metrics. */
   readonly process: boolean;
   readonly processPrefix?: string;
-  /** The event loop is not sampled while the process of this logger is idle. */
-  readonly log?: Logger;
+  /** The event loop is not sampled while the process is idle. */
+  readonly idleness?: Idleness | undefined;
 }
 
 export function createMetrics(options: MetricsOptions = { process: false }): Metrics {
   const registry = new Registry();
-  if (options.process) addProcessMetrics(registry, options.processPrefix ?? '', options.log);
+  if (options.process) addProcessMetrics(registry, options.processPrefix ?? '', options.idleness);
   return registry;
 }
 

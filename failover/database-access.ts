@@ -21,7 +21,14 @@ interface AccessParts {
 
 export async function databaseAccess(
   { folder, masterKeys, member, tables }: AccessParts,
-  { settings, clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
+  {
+    settings,
+    clock,
+    random,
+    log,
+    observers,
+    machine,
+  }: FailoverContext & { readonly machine: SqliteAccess },
   opened: AsyncDisposableStack,
 ): Promise<Partial<StateOptions>> {
   const url = member.databaseUrl;
@@ -41,6 +48,7 @@ export async function databaseAccess(
     clock,
     random,
     log,
+    observers,
     term: member.term,
     isRestored,
   };
@@ -51,10 +59,18 @@ export async function databaseAccess(
 /** For a single machine whose database is SQLite. */
 export function openSoleLog(
   { folder, masterKeys, tables }: Omit<AccessParts, 'member'>,
-  { clock, random, log, machine }: FailoverContext & { readonly machine: SqliteAccess },
+  { clock, random, log, observers, machine }: FailoverContext & { readonly machine: SqliteAccess },
 ): Promise<SoleLog> {
   const { openSqlite, sqliteImages } = machine;
-  const parts = { path: sqlitePathIn(folder), tables, secret: masterKeys, clock, random, log };
+  const parts = {
+    path: sqlitePathIn(folder),
+    tables,
+    secret: masterKeys,
+    clock,
+    random,
+    log,
+    observers,
+  };
   const isRestored = folder.files.existsSync(restoreMarkerPath(folder));
   return SoleLog.open({ ...parts, openSqlite, sqliteImages, isRestored });
 }

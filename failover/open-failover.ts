@@ -35,9 +35,12 @@ export async function openFailover(
     ready: () => failover.ifController()?.successors ?? [],
     handOver: (to) => modes.mode().handOver(to),
   });
-  const { clock, log } = context;
+  const { clock, log, observers } = context;
   const run = () => stepDown.step();
-  repeatPoll({ clock, log, name: 'controller-step-down', everyMs: successionStepMs, run }, opened);
+  repeatPoll(
+    { clock, log, observers, name: 'controller-step-down', everyMs: successionStepMs, run },
+    opened,
+  );
   registerFailoverMetrics(
     context.metrics,
     () => leadership.highestTerm(),

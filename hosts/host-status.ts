@@ -2,7 +2,14 @@
  * The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of
  * each host would do to its servers.
  */
-import { type Clock, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
+import {
+  type Clock,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  unlessLate,
+  type WorkObservers,
+} from '#common';
 import type { Compute, EnrolledHosts, HostForecast } from '#compute-hooks';
 import type { Consequence, MachineReport } from '#membership/status/machine-types';
 import { about, type ControlStatus } from '#membership/status/status-parts';
@@ -16,6 +23,7 @@ export interface HostStatusParts {
   readonly compute: Compute;
   readonly sessions: HostSessions;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 const listedMax = 10;
@@ -58,7 +66,7 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
   };
 }
 
-function cachedForecasts({ compute, log, clock }: HostStatusParts) {
+function cachedForecasts({ compute, observers, clock }: HostStatusParts) {
   const work = { name: 'evacuation forecast' };
   let known: readonly HostForecast[] = [];
   let dueMs = 0;
@@ -66,9 +74,9 @@ function cachedForecasts({ compute, log, clock }: HostStatusParts) {
     dueMs = Number.POSITIVE_INFINITY;
     try {
       known = await compute.forecast();
-      reportSuccess(log, work);
+      reportSuccess(observers, work);
     } catch (error) {
-      reportFailure(log, work, error);
+      reportFailure(observers, work, error);
     }
     dueMs = startMs + Math.min(60_000, (clock.monotonicMs() - startMs) * restRatio);
   };

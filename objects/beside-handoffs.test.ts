@@ -1,6 +1,13 @@
 /** Nothing that reads an object may undo a Swift write that release 0.5 has handed off. */
 import { describe, expect, test, vi } from 'vitest';
-import { defaultsOf, isFailure, seededRandom, silentLogger, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  isFailure,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { handOff } from '../quorum/testing/hand-off.ts';
 import { TestReplicas } from '../quorum/testing/world.ts';
@@ -24,6 +31,7 @@ async function start(devices = 6) {
     blobs,
     clock: world.clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     random: seededRandom(1),
     settings: defaultsOf(objectSettings),

@@ -1,6 +1,6 @@
 /** The calls that each request for metadata makes to three replicas. */
 import { expect, onTestFinished, test } from 'vitest';
-import { seededRandom, silentLogger, unlimitedMemory } from '#common';
+import { noObservers, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { settingsWith } from '#common/testing/settings';
 import { TestReplicas } from '../quorum/testing/world.ts';
 import { createObjectService } from './create-service.ts';
@@ -16,6 +16,7 @@ async function start() {
       clock: world.clock,
       random: seededRandom(2),
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       soleCoordinator: true,
     },

@@ -1,6 +1,6 @@
 /** Shared dependencies of the object service. */
 
-import type { Clock, Locks, Logger, MemoryBudget, Random } from '#common';
+import type { Clock, Locks, Logger, MemoryBudget, Random, WorkObservers } from '#common';
 import type { RunningMd5 } from '#common/crypto/md5';
 import type { Blobs, ReferenceClock, Tables } from '#quorum';
 import type { ChangedContainers } from './accounts/changed-containers.ts';
@@ -41,6 +41,7 @@ export interface ObjectContext {
   readonly frames: FrameReader;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly memoryBudget: MemoryBudget;
   readonly settings: ObjectSettings;
   readonly cache: ContainerCache;

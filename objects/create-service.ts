@@ -59,7 +59,15 @@ import { createWorkIndex } from './work-index.ts';
 export interface ObjectServiceOptions
   extends Pick<
     ObjectContext,
-    'tables' | 'blobs' | 'clock' | 'random' | 'log' | 'memoryBudget' | 'settings' | 'startMd5'
+    | 'tables'
+    | 'blobs'
+    | 'clock'
+    | 'random'
+    | 'log'
+    | 'observers'
+    | 'memoryBudget'
+    | 'settings'
+    | 'startMd5'
   > {
   /** Without it, this process replicates nothing. */
   readonly replication?: OpenReplication;

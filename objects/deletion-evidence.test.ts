@@ -2,7 +2,14 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { RowRef } from '#quorum';
 import { BlobShares } from './blobs/blob-shares.ts';
 import { createObjectService } from './create-service.ts';
@@ -32,6 +39,7 @@ async function start(system = {}) {
       clock,
       settings,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       random: seededRandom(2),
     },

@@ -5,6 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -39,6 +40,7 @@ beforeEach(async () => {
     clock: systemClock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings,
   });
@@ -106,6 +108,7 @@ describe('a put', () => {
           clock: systemClock,
           random: seededRandom(3),
           log: silentLogger,
+          observers: noObservers,
           memoryBudget: unlimitedMemory,
           settings: { ...settings, containerCacheMs },
         });
@@ -147,6 +150,7 @@ describe('blobs in the deletion queue', () => {
       blobs: cluster.blobs,
       clock,
       log: silentLogger,
+      observers: noObservers,
       settings: { ...settings, blobDeleteDelayMs: 1_000, ...changes },
     });
   const store = async () => [{ ...(await cluster.blobs.put([Buffer.from('x')])), soleIn: 1 }];
@@ -172,6 +176,7 @@ describe('blobs in the deletion queue', () => {
       blobs: cluster.blobs,
       clock,
       log: silentLogger,
+      observers: noObservers,
       settings: { ...settings, blobDeleteDelayMs: 60_000 },
       sole: { isActive: true },
     });

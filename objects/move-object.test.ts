@@ -2,6 +2,7 @@ import { afterEach, expect, it } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -66,6 +67,7 @@ async function start(versioning?: 'enabled') {
     clock: systemClock,
     random: seededRandom(4),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createCluster({

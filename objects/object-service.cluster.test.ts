@@ -3,6 +3,7 @@
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -31,6 +32,7 @@ objectServiceContract('over a cluster of memory devices', async () => {
     clock,
     random: seededRandom(4),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createCluster({

@@ -1,4 +1,11 @@
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from './create-service.ts';
 import { objectServiceContract } from './object-service.contract.ts';
 import { objectSettings } from './settings.ts';
@@ -23,6 +30,7 @@ objectServiceContract('over memory', async () => {
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: contractSettings,
     soleCoordinator: true,

@@ -2,7 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Failure, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  Failure,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { settingsWith } from '#common/testing/settings';
 import type { Tables } from '#quorum';
 import type { Container } from './containers/container-service.ts';
@@ -54,6 +61,7 @@ function start(seed: number): ObjectService {
     blobs: cluster.blobs,
     clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     random: seededRandom(seed),
     deviceCount: () => 3,

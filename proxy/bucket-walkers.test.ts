@@ -6,6 +6,7 @@ import {
   createLogger,
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   unlimitedMemory,
   VirtualClock,
@@ -218,6 +219,7 @@ function createScene(walk: Walk) {
       clock,
       random,
       log,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       deviceCount: () => 3,
     };
@@ -235,7 +237,7 @@ function createScene(walk: Walk) {
         listVersions: (of, range) => containers.listVersions(of, { ...range, limit: 2 }),
       },
     };
-    return { objects, clock, random, log };
+    return { objects, clock, random, log, observers: noObservers };
   };
   const run = <T>(work: Promise<T>) => replicas?.run(work) ?? work;
   return { state, startProcess, run, pass: (ms: number) => clock.advance(ms) };

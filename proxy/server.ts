@@ -11,6 +11,7 @@ import type {
   ServerTls,
   ThreadCalls,
   TrustedProxies,
+  WorkObservers,
 } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import type { MasterSecret } from '#common/crypto/master-keys';
@@ -56,6 +57,7 @@ export interface ObjectListenerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly memoryBudget: MemoryBudget;
   /** How long this thread's event loop has been busy. Without it, the thread is never idle. */
   readonly busyMs?: () => number;
@@ -265,7 +267,7 @@ async function openListener(options: ObjectListenerOptions, dialect: Dialect): P
   const observed = notifyingStored(options, pipeline);
   const handler = traffic === undefined ? observed : counted(traffic, observed);
   const balance = workers?.balance;
-  const idleness = options.log.idleness;
+  const idleness = options.observers.idleness;
   const ended = noteEnded(name, options);
   const server = await listenHttp(
     { ...options, balance, handler, refuse, idleness, ended },

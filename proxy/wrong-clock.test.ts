@@ -1,7 +1,7 @@
 /** Expiry, lifecycle and object lock on a machine whose clock is days ahead or behind. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, noObservers, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
 import { containerLockField, createObjectService, type Fields, objectSettings } from '#objects';
 import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
@@ -27,6 +27,7 @@ async function open(system: Fields = {}) {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const settings = defaultsOf(objectSettings);
@@ -99,7 +100,7 @@ test('the reaper keeps what was written after a deletion that is dated in the fu
   const system = { [deletedField]: String(clock.nowUs() + 8 * dayUs) };
   await queueAccountForReaping({ objects }, await objects.accounts.update('a', () => ({ system })));
   await objects.objects.put({ ...ref, body });
-  await reaperWork({ objects, clock, log: silentLogger }).step(signal);
+  await reaperWork({ objects, clock, log: silentLogger, observers: noObservers }).step(signal);
   expect((await objects.objects.head(ref)).size).toBe(1);
   expect((await objects.accounts.get('a')).system).toEqual({});
 });

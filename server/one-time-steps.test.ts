@@ -1,12 +1,12 @@
 /** The list matches its page, and a step runs when its part opens. */
 import * as fs from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { Failure, silentLogger, VirtualClock } from '#common';
+import { Failure, noObservers, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { oneTimeSteps, runOneTimeSteps } from './one-time-steps.ts';
 
 const notYet = new Failure('busy', 'starting', 'Not yet');
-const newContext = () => ({ clock: new VirtualClock(), log: silentLogger });
+const newContext = () => ({ clock: new VirtualClock(), log: silentLogger, observers: noObservers });
 
 test('the steps are numbered without gaps, as docs/formats/README.md lists them', () => {
   const page = fs.readFileSync(new URL('../docs/formats/README.md', import.meta.url), 'utf8');
@@ -42,7 +42,7 @@ test('a step that keeps failing is logged once, with its cause', async () => {
   const warn = vi.spyOn(log, 'warn');
   const opened = new AsyncDisposableStack();
   const verifier = { endHandoffChecks: () => Promise.reject(notYet) };
-  await runOneTimeSteps('verifier', verifier, { clock, log }, opened);
+  await runOneTimeSteps('verifier', verifier, { clock, log, observers: noObservers }, opened);
   await clock.advance(60_000);
   expect(warn).not.toHaveBeenCalled();
   await clock.advance(3_600_000);

@@ -4,7 +4,7 @@
  * done, because a restored backup or a returning disk can bring the old state back.
  * See docs/formats/README.md.
  */
-import { type Clock, isFailure, type Logger } from '#common';
+import { type Clock, isFailure, type Logger, type WorkObservers } from '#common';
 import { retry } from '#common/time/retry';
 import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -26,6 +26,7 @@ interface Parts {
 interface Context {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 interface Step<Name extends keyof Parts> {
@@ -57,8 +58,8 @@ export const oneTimeSteps: readonly { [Name in keyof Parts]: Step<Name> }[keyof 
     number: 4,
     name: 'Remove the former cursors of garbage collection',
     part: 'replicator',
-    run: async ({ folder }, { log }) => {
-      const cursors = await openCursors(folder, 'replicator', log);
+    run: async ({ folder }, { observers }) => {
+      const cursors = await openCursors(folder, 'replicator', observers);
       for (const name of ['reclaim-suspects', 'reclaim'])
         if ((await cursors.load(name)) !== undefined) await cursors.save(name, undefined);
     },
@@ -110,7 +111,7 @@ const quietAttempts = 8;
 export async function runOneTimeSteps<Name extends keyof Parts>(
   name: Name,
   part: Parts[Name],
-  { clock, log }: Context,
+  { clock, log, observers }: Context,
   opened: AsyncDisposableStack,
 ): Promise<void> {
   const closing = new AbortController();
@@ -119,7 +120,7 @@ export async function runOneTimeSteps<Name extends keyof Parts>(
   const backoff = { clock, firstMs: 1_000, maxMs: 30_000, attemptsMax: Number.POSITIVE_INFINITY };
   for (const step of oneTimeSteps as readonly Step<keyof Parts>[]) {
     if (step.part !== name) continue;
-    const run = () => step.run(part, { clock, log, signal });
+    const run = () => step.run(part, { clock, log, observers, signal });
     const isRetryable = (err: unknown, attempt: number) => {
       if (!isFailure(err) || err.kind === 'bug') return false;
       if (attempt === quietAttempts + 1)

@@ -1,5 +1,5 @@
 /** What the share server needs of its process. */
-import type { Clock, Logger } from '#common';
+import type { Clock, Logger, WorkObservers } from '#common';
 import type { ExportAddress } from '#common/mounts/export-address';
 import type { Net } from '#common/net';
 import type { ShareSettings } from './settings.ts';
@@ -50,6 +50,7 @@ export interface ShareParts extends DaemonParts {
   /** Under `/run`, and different for each cloud of a machine. */
   readonly folder: string;
   readonly settings: ShareSettings;
+  readonly observers: WorkObservers;
   readonly volumes: ShareVolumes;
   readonly identity: ShareIdentity;
   /** Where this machine serves the shares. Undefined while that is the task of another. */

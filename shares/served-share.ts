@@ -63,12 +63,12 @@ export class ServedShare {
   }
 
   serve(share: PlannedShare, address: string): void {
-    const { clock, log } = this.parts;
+    const { clock, log, observers } = this.parts;
     const isNews = JSON.stringify(this.wanted) !== JSON.stringify({ share, address });
     this.wanted = { share, address };
     this.job ??= startJob(
       { name: 'share', step: () => this.tryStep(share.name) },
-      { clock, log, subject: share.name, restRatio: 0, idleMs: 1_000 },
+      { clock, log, observers, subject: share.name, restRatio: 0, idleMs: 1_000 },
     );
     if (isNews) this.job.wake();
   }

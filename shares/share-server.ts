@@ -43,7 +43,7 @@ export class ShareServer {
   private overSmb: { readonly shares: readonly PlannedShare[]; readonly problem?: string };
 
   constructor(parts: ShareParts) {
-    const { folder, clock, log } = parts;
+    const { folder, clock, log, observers } = parts;
     this.parts = parts;
     this.served = join(folder, 'served');
     this.smb = new SmbServer(join(folder, 'smb'), parts);
@@ -54,7 +54,7 @@ export class ShareServer {
     const start = (name: string, idleMs: number, run: () => Promise<void>) =>
       startJob(
         { name, step: () => run().then(() => 'idle') },
-        { clock, log, restRatio: 0, idleMs },
+        { clock, log, observers, restRatio: 0, idleMs },
       );
     this.jobs = {
       volumes: start('shares', 500, () => this.followPlan()),

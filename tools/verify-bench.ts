@@ -13,6 +13,7 @@ import {
   defaultsOf,
   Failure,
   inParallel,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -33,6 +34,7 @@ const folder = process.argv[3] && join(process.argv[3], `verify-bench-${process.
 const shared = {
   clock: systemClock,
   log: silentLogger,
+  observers: noObservers,
   memoryBudget: unlimitedMemory,
   random: systemRandom,
 };
@@ -152,6 +154,7 @@ const service = createObjectService({
   clock: systemClock,
   random: systemRandom,
   log: silentLogger,
+  observers: noObservers,
   memoryBudget: unlimitedMemory,
   settings: defaultsOf(objectSettings),
 });

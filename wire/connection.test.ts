@@ -114,16 +114,18 @@ describe('choosing a transport', () => {
   it('an idle client closes its gRPC connection, and opens it at the next activity', async () => {
     const time = new VirtualClock();
     const idleness = new Idleness(time);
-    const clientLog: Logger = Object.assign(Object.create(silentLogger), { idleness });
     const settings = { transport: 'auto', heartbeatMs: 200 } as const;
-    await within(tlsPair({ settings, clientLog }), async ({ device, client }) => {
-      await until(() => client.controlTransport === 'grpc');
-      await time.advance(60_000);
-      await until(() => client.controlTransport === 'framed');
-      expect(await device.status()).toMatchObject({ rows: 0 });
-      idleness.note();
-      await until(() => client.controlTransport === 'grpc');
-    });
+    await within(
+      tlsPair({ settings, clientObservers: { idleness } }),
+      async ({ device, client }) => {
+        await until(() => client.controlTransport === 'grpc');
+        await time.advance(60_000);
+        await until(() => client.controlTransport === 'framed');
+        expect(await device.status()).toMatchObject({ rows: 0 });
+        idleness.note();
+        await until(() => client.controlTransport === 'grpc');
+      },
+    );
   });
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { defaultsOf, isFailure } from '#common';
+import { defaultsOf, isFailure, noObservers } from '#common';
 import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
 import { connectNode } from './client/node-client.ts';
@@ -33,6 +33,7 @@ describe('ring epochs', () => {
         address: server.address,
         client: 'test',
         ringEpoch,
+        observers: noObservers,
       });
     const [current, stale] = [connect(5), connect(4)];
     await until(() => current.connected && stale.connected);

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   joinPath,
+  noObservers,
   systemClock,
   systemDisk,
   systemRandom,
@@ -27,6 +28,7 @@ export async function openStore(folder: string) {
     clock: systemClock,
     random: systemRandom,
     log: createLogger({ level: 'error' }),
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const devices = new Map<number, DeviceStore>();

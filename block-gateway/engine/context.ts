@@ -1,6 +1,6 @@
 /** The dependencies that all parts of the volume engine share. */
 
-import type { Clock, Gate, Logger, MemoryBudget } from '#common';
+import type { Clock, Gate, Logger, MemoryBudget, WorkObservers } from '#common';
 import type { Blobs, ReferenceClock, Tables } from '#quorum';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from './ciphers.ts';
@@ -23,6 +23,7 @@ export interface EngineContext {
   readonly referenceClock: ReferenceClock;
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly memoryBudget: MemoryBudget;
   readonly buffers: BufferPool;
   readonly storeSpace: StoreSpace;

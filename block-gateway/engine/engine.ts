@@ -7,6 +7,7 @@ import {
   type KeptMemory,
   type Logger,
   type MemoryBudget,
+  type WorkObservers,
 } from '#common';
 import { type Blobs, ReferenceClock, type Tables } from '#quorum';
 import type { BlockGatewaySettings } from '../settings.ts';
@@ -42,6 +43,7 @@ export interface EngineOptions {
   readonly clock: Clock;
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly memoryBudget: MemoryBudget;
   /** Needed for encrypted volumes only. */
   readonly keys?: KeyStore;
@@ -105,7 +107,7 @@ export function engineWith(
   options: Omit<EngineOptions, 'disk' | 'folder'>,
   { oldLogs, openMarkers }: GatewayFiles,
 ): Engine {
-  const { settings, blobs, log, memoryBudget } = options;
+  const { settings, blobs, log, observers, memoryBudget } = options;
   const cache = new BlockCache(settings.cacheBytes);
   const sharedSegments = new SharedSegments({
     memory: options.memory,
@@ -122,6 +124,7 @@ export function engineWith(
     clock: options.clock,
     settings,
     log,
+    observers,
     memoryBudget,
     gateway: options.gateway,
     buffers: new BufferPool({

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom, unlimitedMemory, VirtualClock } from '#common';
+import { noObservers, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { EngineFixture, smallSettings, volumeId } from '../testing/engine-fixture.ts';
 import { createEngine } from './engine.ts';
@@ -118,7 +118,7 @@ describe('a volume', () => {
     await first.write(0, pattern(1, 4096), 0, 4096);
     await first.flush();
     const { tables, blobs } = world.store;
-    const { clock, settings, log } = world;
+    const { clock, settings } = world;
     const elsewhere = new EngineFixture();
     const other = await createEngine({
       tables,
@@ -127,7 +127,8 @@ describe('a volume', () => {
       folder: '/log',
       clock,
       settings,
-      log,
+      log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       gateway: 'gateway-2',
     });

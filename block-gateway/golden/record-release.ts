@@ -32,6 +32,8 @@ const volumes: VolumesOfGateway = await (
   random,
   settings: { ...smallSettings, idleSealMs: 20 },
   log: common.silentLogger,
+  observers: common.noObservers,
+  memoryBudget: common.unlimitedMemory,
   metrics: common.createMetrics(),
   gateway: 'gateway-1',
 });

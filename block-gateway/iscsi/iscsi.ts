@@ -16,6 +16,7 @@ import {
   type Random,
   repeat,
   systemDisk,
+  type WorkObservers,
 } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Tables } from '#quorum';
@@ -45,6 +46,7 @@ export interface IscsiParts extends Pick<NbdServer, 'accept'> {
   readonly random: Random;
   readonly net: Net;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 /** How soon the sessions of an extended volume learn its size. */
@@ -69,7 +71,10 @@ export class Iscsi {
     this.parts = parts;
     this.rows = new TargetRows(parts.tables, parts.volumes);
     const work = { name: 'iSCSI targets', everyMs: pollMs, run: () => this.poll() };
-    repeat({ ...work, clock: parts.clock, log: parts.log }, this.polling);
+    repeat(
+      { ...work, clock: parts.clock, log: parts.log, observers: parts.observers },
+      this.polling,
+    );
   }
 
   /** Makes the attachment a target of every gateway, until it is deleted. Idempotent. */

@@ -8,6 +8,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   silentLogger,
   systemClock,
   systemRandom,
@@ -52,6 +53,7 @@ describe('a frozen gateway', () => {
       clock: systemClock,
       random: systemRandom,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     };
     const devices = new Map([0, 1, 2, 3].map((number) => [number, createMemoryDevice()] as const));

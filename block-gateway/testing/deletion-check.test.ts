@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -24,6 +25,7 @@ const gatewayOver = async ({ tables, blobs }: MemoryStore) => {
     random,
     settings: smallSettings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',

@@ -3,13 +3,14 @@ import { zstdCompressSync } from 'node:zlib';
 import {
   defaultsOf,
   Failure,
-  type Logger,
   MemoryDisk,
   MemoryKept,
+  noObservers,
   type Random,
   silentLogger,
   unlimitedMemory,
   VirtualClock,
+  type WorkObservers,
 } from '#common';
 import { createEngine, type Engine } from '../engine/engine.ts';
 import { encodeHead, headRef } from '../engine/head/head.ts';
@@ -79,7 +80,7 @@ export class EngineFixture {
   readonly memory: MemoryKept;
   readonly clock = new VirtualClock();
   readonly settings: BlockGatewaySettings;
-  readonly log: Logger;
+  readonly observers: WorkObservers;
   events = 0;
   compressed = 0;
   /** The number of the operation at which the power fails. */
@@ -98,14 +99,14 @@ export class EngineFixture {
       readonly store?: MemoryStore;
       readonly memory?: MemoryKept | undefined;
       readonly settings?: BlockGatewaySettings;
-      readonly log?: Logger;
+      readonly observers?: WorkObservers;
     } = {},
   ) {
     this.disk = options.disk ?? new MemoryDisk();
     this.store = options.store ?? new MemoryStore();
     this.memory = options.memory ?? new MemoryKept();
     this.settings = options.settings ?? smallSettings;
-    this.log = options.log ?? silentLogger;
+    this.observers = options.observers ?? noObservers;
     this.disk.faults.before = () => {
       if (this.tick()) throw new Failure('closed', 'power-lost', 'The power is off');
     };
@@ -122,7 +123,7 @@ export class EngineFixture {
   }
 
   engine(gateway = 'gateway-1'): Promise<Engine> {
-    const { disk, store, memory, clock, settings, log } = this;
+    const { disk, store, memory, clock, settings, observers } = this;
     const { tables, blobs } = store;
     const folder = '/log';
     const compress = (block: Buffer) => {
@@ -137,7 +138,8 @@ export class EngineFixture {
       folder,
       clock,
       settings,
-      log,
+      log: silentLogger,
+      observers,
       memoryBudget: unlimitedMemory,
       gateway,
       compress,

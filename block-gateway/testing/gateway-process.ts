@@ -14,6 +14,7 @@ import {
   createMetrics,
   defaultsOf,
   joinPath,
+  noObservers,
   openKeptMemory,
   systemClock,
   systemDisk,
@@ -37,6 +38,7 @@ const shared = {
   clock: systemClock,
   random: systemRandom,
   log: createLogger({ level: 'error' }),
+  observers: noObservers,
   memoryBudget: unlimitedMemory,
 };
 const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };

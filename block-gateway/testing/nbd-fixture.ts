@@ -7,6 +7,7 @@ import {
   type Clock,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   silentLogger,
   systemClock,
   systemNet,
@@ -56,7 +57,13 @@ export async function startNbdFixture(
   const store = new MemoryStore();
   const { tables, blobs } = store;
   const disk = new MemoryDisk();
-  const shared = { clock, log: silentLogger, memoryBudget: unlimitedMemory, settings };
+  const shared = {
+    clock,
+    log: silentLogger,
+    observers: noObservers,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   const engine = await createEngine({
     ...shared,
     tables,

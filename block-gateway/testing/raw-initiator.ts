@@ -3,7 +3,14 @@ import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { type Clock, seededRandom, silentLogger, systemClock, systemNet } from '#common';
+import {
+  type Clock,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemNet,
+} from '#common';
 import { until } from '#common/testing/until';
 import { Iscsi, type IscsiTarget } from '../iscsi/iscsi.ts';
 import {
@@ -37,7 +44,14 @@ export async function startIscsiFixture() {
   };
   let port = 0;
   const iscsi = new Iscsi({
-    ...{ clock, volumes, accept: nbd.accept, tables: store.tables, log: silentLogger },
+    ...{
+      clock,
+      volumes,
+      accept: nbd.accept,
+      tables: store.tables,
+      log: silentLogger,
+      observers: noObservers,
+    },
     net: {
       ...systemNet,
       listen: async (server, address) => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemNet,
@@ -52,6 +53,7 @@ export function gatewayOn({ store, disk, memory }: Remains): VolumesOptions {
     clock: systemClock,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
   };
@@ -67,7 +69,7 @@ export async function startThreadedGateway(changed: Partial<VolumesOptions> = {}
   if (main === undefined) throw new Error('there is a main thread');
   const utilizations = [0, 0, 0];
   const held = new Set<number>();
-  const { tables, blobs, disk, clock, settings, log, memoryBudget } = options;
+  const { tables, blobs, disk, clock, settings, log, observers, memoryBudget } = options;
   for (const threads of others)
     offerVolumeWorker({
       tables,
@@ -76,6 +78,7 @@ export async function startThreadedGateway(changed: Partial<VolumesOptions> = {}
       clock,
       settings,
       log,
+      observers,
       memoryBudget,
       threads,
       joinMemory: () => remains.memory,

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -50,6 +51,7 @@ export async function startVolumesFixture(
   const shared = {
     clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings,
     random: systemRandom,

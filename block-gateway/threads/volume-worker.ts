@@ -21,7 +21,10 @@ import { reopen } from './hand-over.ts';
 import { WorkerVolume } from './worker-volume.ts';
 
 export interface VolumeWorkerParts
-  extends Pick<EngineOptions, 'tables' | 'blobs' | 'clock' | 'settings' | 'log' | 'memoryBudget'> {
+  extends Pick<
+    EngineOptions,
+    'tables' | 'blobs' | 'clock' | 'settings' | 'log' | 'observers' | 'memoryBudget'
+  > {
   readonly threads: ThreadCalls;
   readonly disk: Disk;
   joinMemory(path: string): KeptMemory;

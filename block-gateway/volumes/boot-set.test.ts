@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -35,6 +36,7 @@ describe('the boot set', () => {
       disk: new MemoryDisk(),
       folder: '/log',
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       settings: {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -32,6 +33,7 @@ test('a time that the clock passed twice resolves to its second occurrence', asy
     clock,
     gateway: 'one',
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     compress: compressSync,
     disk: new MemoryDisk(),

@@ -5,7 +5,14 @@
 // @slow
 
 import { describe, expect, it } from 'vitest';
-import { createMetrics, type Random, seededRandom, silentLogger, unlimitedMemory } from '#common';
+import {
+  createMetrics,
+  noObservers,
+  type Random,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import { compressSync, EngineFixture, smallSettings } from '../testing/engine-fixture.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
@@ -34,7 +41,7 @@ async function settle<T>(world: EngineFixture, work: Promise<T>): Promise<T | un
 }
 
 function gatewayOf(world: EngineFixture, life: number): Promise<VolumesOfGateway> {
-  const { disk, store, clock, log } = world;
+  const { disk, store, clock } = world;
   return createVolumes({
     tables: store.tables,
     blobs: store.blobs,
@@ -43,7 +50,8 @@ function gatewayOf(world: EngineFixture, life: number): Promise<VolumesOfGateway
     clock,
     random: seededRandom(1000 + life),
     settings: { ...smallSettings, instantMs: 1 },
-    log: log ?? silentLogger,
+    log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',

@@ -5,6 +5,7 @@ import {
   defaultsOf,
   Failure,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -23,6 +24,7 @@ async function start() {
   const shared = {
     clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     random: seededRandom(4),
     metrics: createMetrics(),

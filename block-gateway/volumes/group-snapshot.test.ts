@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   createMetrics,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -38,6 +39,7 @@ beforeEach(async () => {
     random: seededRandom(3),
     settings: smallSettings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',

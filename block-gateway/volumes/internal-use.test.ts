@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -23,6 +24,7 @@ test('a revert succeeds while the gateway releases a snapshot, but not while a c
     blobs,
     gateway: 'one',
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     compress: compressSync,
     disk: new MemoryDisk(),

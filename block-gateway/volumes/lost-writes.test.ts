@@ -3,6 +3,7 @@ import {
   createMetrics,
   MemoryDisk,
   MemoryKept,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -30,6 +31,7 @@ test.each([true, false])('a start names the open volumes if memory was lost (%s)
       gateway: 'gateway-1',
       settings: smallSettings,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       random: seededRandom(1),
       metrics: createMetrics(),
@@ -58,6 +60,7 @@ test.each([
         ...{
           settings: smallSettings,
           log: silentLogger,
+          observers: noObservers,
           memoryBudget: unlimitedMemory,
           random: seededRandom(1),
         },

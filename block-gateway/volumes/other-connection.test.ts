@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -28,6 +29,7 @@ test('a FLUSH on one connection makes writes on others survive the loss of power
       clock,
       gateway: 'one',
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       compress: compressSync,
       disk,

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -46,6 +47,7 @@ describe('snapshots, clones and points in time', () => {
       random: seededRandom(11 + life),
       settings: { ...smallSettings, instantMs: 1 },
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',

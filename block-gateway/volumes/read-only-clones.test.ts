@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -36,6 +37,7 @@ beforeEach(async () => {
     random,
     settings: smallSettings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',

@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -79,6 +80,7 @@ class Story {
       random: seededRandom(100 + ++this.lives),
       settings: this.settings,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   createMetrics,
+  noObservers,
   randomHex,
   seededRandom,
   silentLogger,
@@ -43,6 +44,7 @@ async function start(on: MemoryStore): Promise<VolumesOfGateway> {
     random: seededRandom(++starts),
     settings: smallSettings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     gateway: 'gateway-1',

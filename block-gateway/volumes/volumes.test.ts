@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   systemDisk,
@@ -39,6 +40,7 @@ describe('the volume service', () => {
       random: seededRandom(11),
       settings: smallSettings,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',

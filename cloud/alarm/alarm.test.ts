@@ -3,7 +3,7 @@
 
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Clock, defaultsOf, Failure, systemClock } from '#common';
+import { type Clock, defaultsOf, Failure, noObservers, systemClock } from '#common';
 import { passGate } from '#common/outgoing-gate';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
@@ -195,6 +195,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
             calls.push(call);
           },
           delegations: memoryDelegations(),
+          observers: noObservers,
         });
         parts.operations.add([alarmActionWorkflow(created)]);
         const service = alarmService(created, async (token) => testUserOf(token));

@@ -29,9 +29,9 @@ export function createAlarms({ authenticate, ...options }: AlarmsOptions): Alarm
   const core = new AlarmCore(options);
   core.operations.add([alarmActionWorkflow(core)]);
   const running: { stop(): Promise<void> }[] = [];
-  const { clock, log } = core;
+  const { clock, log, observers } = core;
   const start = (work: BackgroundWork, idleMs: number) =>
-    running.push(startJob(work, { clock, log, restRatio: 1, idleMs }));
+    running.push(startJob(work, { clock, log, observers, restRatio: 1, idleMs }));
   return {
     service: alarmService(core, authenticate),
     doubtfulAlarms: (signal) => invalidStoredAlarms(core, signal),

@@ -1,7 +1,7 @@
 /** Several processes evaluate the same alarms. */
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type Clock, defaultsOf, systemClock } from '#common';
+import { type Clock, defaultsOf, noObservers, systemClock } from '#common';
 import { Events, journalMigrations } from '#core/journal';
 import { alarmMigrations } from '#core/schemas/alarm/migrations/index';
 import { alarmSettings } from '#core/schemas/alarm/settings';
@@ -43,6 +43,7 @@ beforeEach(async () => {
         },
         callAction: async (call) => void called.push(call.url),
         delegations: memoryDelegations(),
+        observers: noObservers,
       });
       parts.operations.add([alarmActionWorkflow(core)]);
       return { core, services: { '': alarmService(core, async (token) => testUserOf(token)) } };

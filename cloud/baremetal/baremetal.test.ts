@@ -2,7 +2,7 @@
 
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defaultsOf } from '#common';
+import { defaultsOf, noObservers } from '#common';
 import { until } from '#common/testing/until';
 import type { RawHandler } from '#core/api';
 import { bareMetalMigrations } from '#core/schemas/baremetal/migrations/index';
@@ -63,6 +63,7 @@ beforeAll(async () => {
             reserve: nothing,
             release: nothing,
           },
+          observers: noObservers,
         },
         async (token) => testUserOf(token),
       );

@@ -1,13 +1,13 @@
 /** The billing service. */
 // @also postgresql
 // @slow
-
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   createMetrics,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -223,6 +223,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
       random: systemRandom,
       clock: Object.assign(Object.create(systemClock), clock),
       log: silentLogger,
+      observers: noObservers,
     });
     const service = billingService(core, async (token) => people[token]);
     server = await startApiServer({

@@ -1,6 +1,13 @@
 /** Budgets that count all projects. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createMetrics, silentLogger, systemClock, systemRandom, threadPool } from '#common';
+import {
+  createMetrics,
+  noObservers,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  threadPool,
+} from '#common';
 import { fetch } from '#common/testing/http';
 import { startApiServer } from '#core/api';
 import type { NewEvent } from '#core/journal';
@@ -15,7 +22,7 @@ test('a budget of all projects counts their costs, for administrators only', asy
   const database = new TestDatabase('sqlite');
   const state = await database.open([usageMigrations, billingMigrations]);
   const told: NewEvent[] = [];
-  const parts = { random: systemRandom, log: silentLogger };
+  const parts = { random: systemRandom, log: silentLogger, observers: noObservers };
   const core = new BillingCore({
     ...parts,
     state,

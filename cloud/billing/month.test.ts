@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -24,7 +25,7 @@ const month = { fromUs: at('2026-03-01'), toUs: at('2026-04-01') };
 const prices = { changeUs: at('2026-03-11'), cents: [13, 17] } as const;
 const projects = ['one', 'other'];
 const clock = Object.assign(Object.create(systemClock), { nowUs: () => at('2026-04-20') });
-const parts = { clock, random: systemRandom, log: silentLogger };
+const parts = { clock, random: systemRandom, log: silentLogger, observers: noObservers };
 
 test.each(seedsOf({ usual: 1, all: 5 }))('usage and invoices are exact, seed %i', async (seed) => {
   const folder = mkdtempSync(join(tmpdir(), 'pileus-invoices-'));

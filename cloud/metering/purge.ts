@@ -13,7 +13,7 @@ export function startPurging(core: MeteringCore): RunningJob {
       name: 'forget-measures',
       step: async () => ((await purgeNextGroup(core)) ? 'busy' : 'idle'),
     },
-    { clock: core.clock, log: core.log, restRatio: 1, idleMs: pollMs },
+    { clock: core.clock, log: core.log, observers: core.observers, restRatio: 1, idleMs: pollMs },
   );
 }
 

@@ -3,7 +3,7 @@
  * the last poll before a restart and the first poll after it is not billed.
  */
 
-import { type Clock, isFailure, type Logger, startJob } from '#common';
+import { type Clock, isFailure, type Logger, startJob, type WorkObservers } from '#common';
 import type { State } from '#core/state';
 import { addUsage } from '#core/usage';
 import type { ExternalTraffic } from './external-traffic.ts';
@@ -16,6 +16,7 @@ export interface ExternalTrafficParts {
   readonly networks: Pick<Networks, 'outsideTraffic'>;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 export type ExternalTrafficTotal = Omit<ExternalTraffic, 'host'>;
@@ -34,12 +35,12 @@ export class ExternalTrafficMeter {
   }
 
   follow(opened: AsyncDisposableStack): void {
-    const { clock, log } = this.parts;
+    const { clock, log, observers } = this.parts;
     const step = async () => {
       await this.write();
       return 'idle' as const;
     };
-    const options = { clock, log, restRatio: 1, idleMs: writeEveryMs };
+    const options = { clock, log, observers, restRatio: 1, idleMs: writeEveryMs };
     const job = startJob({ name: 'outside-traffic', step }, options);
     opened.defer(() => job.stop());
   }

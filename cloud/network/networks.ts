@@ -145,8 +145,8 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
     },
     prepareVipPorts: () => prepareVipPorts(core),
     connect: async (connection) => {
-      const { clock, log } = core;
-      backend = new NetworkBackend({ ...connection, core, clock, log, up });
+      const { clock, log, observers } = core;
+      backend = new NetworkBackend({ ...connection, core, clock, log, observers, up });
       backend.handler = handler;
       await backend.open();
     },

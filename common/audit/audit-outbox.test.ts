@@ -1,7 +1,9 @@
 /** The outbox keeps every change, delays no response for long, and bounds what refusals store. */
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { seededRandom, silentLogger, VirtualClock } from '../index.ts';
+import { noObservers } from '../work/observers.ts';
 import { AuditOutbox, limitedPerActorMax } from './audit-outbox.ts';
 import type { AuditRecord } from './audit-record.ts';
 import { decodeOutboxRow } from './outbox-row.ts';
@@ -21,7 +23,13 @@ function open() {
   return {
     clock,
     store,
-    outbox: new AuditOutbox({ rows: { put }, clock, random, log: silentLogger }),
+    outbox: new AuditOutbox({
+      rows: { put },
+      clock,
+      random,
+      log: silentLogger,
+      observers: noObservers,
+    }),
   };
 }
 

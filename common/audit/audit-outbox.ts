@@ -7,7 +7,7 @@ import type { Logger } from '../log.ts';
 import { type Random, randomHex, randomUuid } from '../random.ts';
 import { unlessLate } from '../time/poll.ts';
 import { backoffMs } from '../time/retry.ts';
-import { reportFailure, reportSuccess } from '../work/work-health.ts';
+import { reportFailure, reportSuccess, type WorkObservers } from '../work/observers.ts';
 import { type AuditRecord, type AuditSink, bounded } from './audit-record.ts';
 import {
   encodeOutboxRow,
@@ -21,6 +21,7 @@ export interface OutboxOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 const work = { name: 'audit outbox' };
@@ -117,7 +118,7 @@ export class AuditOutbox implements AuditSink {
 
   /** An attempt with an unknown outcome is repeated; the reader drops duplicates by their IDs. */
   private async writeAll(): Promise<void> {
-    const { rows, clock, random, log } = this.options;
+    const { rows, clock, random, observers } = this.options;
     try {
       while (this.waiting.length > 0) {
         const records = this.waiting.slice(0, rowRecordsMax).map(({ record }) => record);
@@ -125,11 +126,11 @@ export class AuditOutbox implements AuditSink {
         const hasChange = this.waiting.some(({ record }) => record.status < 400);
         await rows.put(name, encodeOutboxRow(records), hasChange);
         for (const { stored } of this.waiting.splice(0, records.length)) stored();
-        if (this.failures > 0) reportSuccess(log, work);
+        if (this.failures > 0) reportSuccess(observers, work);
         this.failures = 0;
       }
     } catch (error) {
-      reportFailure(log, work, error);
+      reportFailure(observers, work, error);
       if (this.failures === 0) for (const each of this.waiting) this.giveUpWaiting(each);
       const delayMs = backoffMs(this.failures++, retries, random);
       if (!this.isClosed) this.retry = clock.after(delayMs, () => void this.write());

@@ -6,6 +6,7 @@ import { systemFiles } from '../documents/files.ts';
 import { Failure, systemCodeOf } from '../failure.ts';
 import type { Logger } from '../log.ts';
 import { type RunningJob, startJob } from '../work/jobs.ts';
+import type { WorkObservers } from '../work/observers.ts';
 
 /** The minimum share of `openBlobFilesMax` for each worker. */
 export const openBlobFilesMin = 32;
@@ -65,7 +66,7 @@ export async function checkDescriptors(
 }
 
 /** `status` shows a lasting shortage as failing background work. */
-export function watchDescriptors(log: Logger): RunningJob {
+export function watchDescriptors(log: Logger, observers: WorkObservers): RunningJob {
   const limit = descriptorLimit();
   const work = {
     name: 'open-files',
@@ -76,5 +77,5 @@ export function watchDescriptors(log: Logger): RunningJob {
     },
   };
   const pace = { restRatio: 0, idleMs: checkEveryMs, isPoll: true };
-  return startJob(work, { clock: systemClock, log, ...pace });
+  return startJob(work, { clock: systemClock, log, observers, ...pace });
 }

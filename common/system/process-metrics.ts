@@ -2,8 +2,8 @@
 import { type ELDHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
 import { systemClock } from '../clock.ts';
-import type { Logger } from '../log.ts';
-import { pollAfter } from '../work/idleness.ts';
+import type { Idleness } from '../work/idleness.ts';
+import { pollAfter } from '../work/observers.ts';
 
 /** Even at this interval, the samples would be most wake-ups of an idle process. */
 const sampleMs = 100;
@@ -14,7 +14,7 @@ const idleCheckMs = 10_000;
 /** Volumes and background work can load a process that counts as idle. */
 const idleUtilizationMax = 0.05;
 
-export function addProcessMetrics(register: Registry, prefix: string, log?: Logger): void {
+export function addProcessMetrics(register: Registry, prefix: string, idleness?: Idleness): void {
   collectDefaultMetrics({ register, prefix, eventLoopMonitoringPrecision: dayMs });
   const lag = monitorEventLoopDelay({ resolution: sampleMs });
   const named = (suffix: string) =>
@@ -34,10 +34,11 @@ export function addProcessMetrics(register: Registry, prefix: string, log?: Logg
   const follow = () => {
     const { utilization } = performance.eventLoopUtilization(before);
     before = performance.eventLoopUtilization();
-    if (log?.idleness?.isIdle === true && utilization < idleUtilizationMax) lag.disable();
+    if (idleness?.isIdle === true && utilization < idleUtilizationMax) lag.disable();
     // Otherwise the first sample would span the pause.
     else if (lag.enable()) lag.reset();
-    if (log?.idleness !== undefined) pollAfter({ clock: systemClock, log }, idleCheckMs, follow);
+    if (idleness !== undefined)
+      pollAfter({ clock: systemClock, observers: { idleness } }, idleCheckMs, follow);
   };
   follow();
 }

@@ -5,9 +5,7 @@
  *
  * No guarantee may depend on the pace of a poll that is slowed.
  */
-
-import type { BaseLogger } from 'pino';
-import type { Clock, Timer } from '../clock.ts';
+import type { Clock } from '../clock.ts';
 
 const idleAfterMs = 60_000;
 export const idlePollMs = 30_000;
@@ -77,39 +75,4 @@ export class Idleness {
 export function untilRestingTick(clock: Clock): number {
   const leftMs = restingTickMs - (Math.floor(clock.nowUs() / 1000) % restingTickMs);
   return leftMs < restingTickMsMin ? leftMs + restingTickMs : leftMs;
-}
-
-/** The part of a `Logger` that this file uses. */
-interface Observed extends BaseLogger {
-  readonly idleness?: Idleness | undefined;
-}
-
-/** Returns all polls of the process to their usual pace. */
-export function noteActivity(log: Observed): void {
-  log.idleness?.note();
-}
-
-/** `clock.after` for a poll that is no job. */
-export function pollAfter(
-  { clock, log }: { readonly clock: Clock; readonly log: Observed },
-  delayMs: number,
-  run: () => void,
-): Timer {
-  const { idleness } = log;
-  if (idleness === undefined) return clock.after(delayMs, run);
-  const fire = () => {
-    idleness.forget(wake);
-    run();
-  };
-  const wake = () => {
-    timer.cancel();
-    timer = clock.after(0, fire);
-  };
-  let timer = clock.after(idleness.stretch(delayMs, wake), fire);
-  return {
-    cancel: () => {
-      idleness.forget(wake);
-      timer.cancel();
-    },
-  };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
-import { createLogger } from '../log.ts';
+import { silentLogger } from '../log.ts';
 import { JobProgress } from './job-progress.ts';
 import { startJob } from './jobs.ts';
 import { WorkHealth } from './work-health.ts';
@@ -53,7 +53,7 @@ test('a job is listed through its round, as idle after it, and no longer once it
   const clock = new VirtualClock();
   const health = new WorkHealth(clock);
   const { jobs } = health;
-  const log = createLogger({ level: 'silent', work: health });
+  const observers = { work: health };
   let done = 0;
   const running = startJob(
     {
@@ -62,7 +62,7 @@ test('a job is listed through its round, as idle after it, and no longer once it
       step: async () => (++done < 3 ? 'throttled' : 'idle'),
       progress: () => (done < 3 ? { done, total: 3 } : undefined),
     },
-    { clock, log, restRatio: 1, idleMs: 1000 },
+    { clock, log: silentLogger, observers, restRatio: 1, idleMs: 1000 },
   );
   await clock.advance(1500);
   expect(jobs.list()).toMatchObject([{ name: 'garbage collection', state: 'running', done: 2 }]);

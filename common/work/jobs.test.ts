@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
 import { silentLogger } from '../log.ts';
 import { type StepOutcome, startJob } from './jobs.ts';
+import { noObservers } from './observers.ts';
 
 test('a job pauses in proportion to its work, at most a minute, and continues after a failure', async () => {
   const clock = new VirtualClock();
@@ -24,7 +25,13 @@ test('a job pauses in proportion to its work, at most a minute, and continues af
       return outcome;
     },
   };
-  const job = startJob(work, { clock, log: silentLogger, restRatio: 3, idleMs: 500 });
+  const job = startJob(work, {
+    clock,
+    log: silentLogger,
+    observers: noObservers,
+    restRatio: 3,
+    idleMs: 500,
+  });
   await clock.advance(92_000);
   expect(begun.slice(0, 5)).toEqual([0, 400, 90_400, 90_910, 91_420]);
   await job.stop();
@@ -37,7 +44,7 @@ test('idle jobs that started at different times poll together', async () => {
     polls.add(clock.monotonicMs());
     return 'idle' as const;
   };
-  const options = { clock, log: silentLogger, restRatio: 1, idleMs: 1000 };
+  const options = { clock, log: silentLogger, observers: noObservers, restRatio: 1, idleMs: 1000 };
   const jobs = [];
   for (const name of ['a', 'b', 'c']) {
     jobs.push(startJob({ name, step }, options));
@@ -57,7 +64,13 @@ test('a job that is woken during its pause or its step runs again at once', asyn
     await clock.sleep(10);
     return 'idle' as const;
   };
-  const options = { clock, log: silentLogger, restRatio: 1, idleMs: () => 99_999 };
+  const options = {
+    clock,
+    log: silentLogger,
+    observers: noObservers,
+    restRatio: 1,
+    idleMs: () => 99_999,
+  };
   const job = startJob({ name: 'test', step }, options);
   await clock.advance(100);
   job.wake();
@@ -78,7 +91,13 @@ test('a job does not rest for the time in which it has waited for another site',
     waitedMs += 900;
     return begun.length < 2 ? 'busy' : 'idle';
   };
-  const options = { clock, log: silentLogger, restRatio: 1, idleMs: 60_000 };
+  const options = {
+    clock,
+    log: silentLogger,
+    observers: noObservers,
+    restRatio: 1,
+    idleMs: 60_000,
+  };
   const job = startJob({ name: 'test', step, waitedMs: () => waitedMs }, options);
   await clock.advance(5_000);
   expect(begun.map((atMs) => atMs - (begun[0] ?? 0))).toEqual([0, 1_100]);

@@ -4,7 +4,8 @@ import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
 import { pausedBecause } from './job-pauses.ts';
 import type { RoundProgress } from './job-progress.ts';
-import { reportFailure, reportSuccess, trackJob, type Work } from './work-health.ts';
+import { reportFailure, reportSuccess, trackJob, type WorkObservers } from './observers.ts';
+import type { Work } from './work-health.ts';
 
 export * from './job-progress.ts';
 
@@ -30,6 +31,7 @@ export interface BackgroundWork extends Omit<Work, 'subject'> {
 export interface JobOptions {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** The pause per millisecond of work while busy: 3 limits work to a quarter of the time. */
   readonly restRatio: number;
   /** The pause after a step that found no work. Work that is woken may return a long pause. */
@@ -74,7 +76,7 @@ export function startJob(work: BackgroundWork, options: JobOptions): WakeableJob
   };
 }
 
-export interface PeriodicWork extends Pick<JobOptions, 'clock' | 'log' | 'isPoll'> {
+export interface PeriodicWork extends Pick<JobOptions, 'clock' | 'log' | 'observers' | 'isPoll'> {
   readonly name: string;
   readonly everyMs: number;
   run(signal: AbortSignal): Promise<unknown>;
@@ -86,9 +88,8 @@ export function repeat(
   opened: AsyncDisposableStack,
 ): void {
   if (opened.disposed) return;
-  const { clock, log, isPoll } = options;
   const step = (signal: AbortSignal) => run(signal).then(() => 'idle' as const);
-  const job = startJob({ name, step }, { clock, log, isPoll, restRatio: 0, idleMs: everyMs });
+  const job = startJob({ name, step }, { ...options, restRatio: 0, idleMs: everyMs });
   opened.defer(() => job.stop());
 }
 
@@ -107,12 +108,12 @@ async function run(work: BackgroundWork, options: JobOptions, signals: Signals):
   const { signal, alarm } = signals;
   const { clock, restRatio } = options;
   const attempts = new Attempts(work, options);
-  const idleness = options.isPoll === true ? options.log.idleness : undefined;
+  const idleness = options.isPoll === true ? options.observers.idleness : undefined;
   const wake = () => alarm.controller.abort();
   const name = work.job ?? work.name;
-  const job = trackJob(options.log, { name, subject: options.subject });
+  const job = trackJob(options.observers, { name, subject: options.subject });
   // Other work, such as renewing a lease, is light, and the cloud cannot do without it.
-  const pauses = work.progress === undefined ? undefined : options.log.pauses;
+  const pauses = work.progress === undefined ? undefined : options.observers.pauses;
   const step = () => attempts.next(signal);
   const workingMs = () => clock.monotonicMs() - (work.waitedMs?.() ?? 0);
   while (!signal.aborted) {
@@ -204,11 +205,11 @@ class Attempts {
   }
 
   end(): void {
-    reportSuccess(this.options.log, this.reported);
+    reportSuccess(this.options.observers, this.reported);
   }
 
   private note(outcome: StepOutcome): void {
-    const { clock, log } = this.options;
+    const { clock, observers } = this.options;
     const { lastError } = this.work;
     if (lastError !== undefined) {
       if (lastError !== this.counted) this.failed(lastError);
@@ -216,11 +217,11 @@ class Attempts {
       return;
     }
     const isSteady = outcome === 'busy' && clock.monotonicMs() - this.failedMs >= recoveryMs;
-    if (outcome === 'idle' || isSteady) reportSuccess(log, this.reported);
+    if (outcome === 'idle' || isSteady) reportSuccess(observers, this.reported);
   }
 
   private failed(error: unknown): void {
     this.failedMs = this.options.clock.monotonicMs();
-    reportFailure(this.options.log, this.reported, error);
+    reportFailure(this.options.observers, this.reported, error);
   }
 }

@@ -4,6 +4,7 @@ import type { Logger } from '../log.ts';
 import type { Metrics } from '../metrics.ts';
 import type { Net } from '../net.ts';
 import type { Random } from '../random.ts';
+import type { WorkObservers } from './observers.ts';
 import type { WorkHealth } from './work-health.ts';
 
 /** A module names the sections of the settings that it reads. */
@@ -18,4 +19,5 @@ export interface ProcessContext<Settings = object> {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly work: WorkHealth;
+  readonly observers: WorkObservers;
 }

@@ -1,9 +1,10 @@
 import { afterEach, expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
 import { Failure } from '../failure.ts';
-import { createLogger } from '../log.ts';
+import { silentLogger } from '../log.ts';
 import { type BackgroundWork, type RunningJob, startJob } from './jobs.ts';
-import { reportFailure, WorkHealth } from './work-health.ts';
+import { reportFailure } from './observers.ts';
+import { WorkHealth } from './work-health.ts';
 
 const hourMs = 3_600_000;
 let job: RunningJob | undefined;
@@ -12,12 +13,11 @@ afterEach(() => job?.stop());
 function process() {
   const clock = new VirtualClock();
   const health = new WorkHealth(clock);
-  const root = createLogger({ level: 'silent', work: health });
-  const log = root.child({ room: 'any' }).child({ device: 'd1' });
+  const observers = { work: health };
   const start = (work: BackgroundWork, idleMs = hourMs) => {
-    job = startJob(work, { clock, log, restRatio: 1, idleMs });
+    job = startJob(work, { clock, log: silentLogger, observers, restRatio: 1, idleMs });
   };
-  return { clock, log, health, start };
+  return { clock, observers, health, start };
 }
 
 test('work that keeps failing is listed with its last error and a remedy, until it succeeds', async () => {
@@ -91,10 +91,10 @@ test('waiting for the next round is neither a success nor another failure', asyn
 });
 
 test('a job that is stopped, and a resource that is gone, are no longer listed', async () => {
-  const { clock, log, health, start } = process();
+  const { clock, observers, health, start } = process();
   start({ name: 'upkeep', step: () => Promise.reject(new Error('always')) });
   for (let tries = 0; tries < 3; tries++) {
-    reportFailure(log, { name: 'segment upload', subject: 'volume 1' }, new Error('refused'));
+    reportFailure(observers, { name: 'segment upload', subject: 'volume 1' }, new Error('refused'));
     await clock.advance(20_000);
   }
   expect(health.failing()).toHaveLength(2);

@@ -3,10 +3,9 @@
  * work is listed once it has failed three times over half a minute with no success in between.
  */
 
-import type { BaseLogger } from 'pino';
 import type { Clock } from '../clock.ts';
 import { isFailure, messageOf, systemCodeOf } from '../failure.ts';
-import { type JobName, JobProgress, type JobTracker } from './job-progress.ts';
+import { JobProgress } from './job-progress.ts';
 
 export interface Work {
   readonly name: string;
@@ -90,25 +89,6 @@ export class WorkHealth {
   succeeded(work: Work): void {
     if (this.streaks.size > 0) this.streaks.delete(keyOf(work));
   }
-}
-
-/** The part of a `Logger` that this file uses. */
-interface Observed extends BaseLogger {
-  readonly work?: WorkHealth | undefined;
-}
-
-export function reportFailure(log: Observed, work: Work, error: unknown): void {
-  log.work?.failed(work, error);
-}
-
-/** Also for work that has ended for good. */
-export function reportSuccess(log: Observed, work: Work): void {
-  log.work?.succeeded(work);
-}
-
-/** Lists a job in `pileus status` from its first report until the tracker is closed. */
-export function trackJob(log: Observed, job: JobName): JobTracker {
-  return log.work?.jobs.track(job) ?? { report: () => {}, close: () => {} };
 }
 
 const keyOf = ({ name, subject = '' }: Work): string => `${name}\n${subject}`;

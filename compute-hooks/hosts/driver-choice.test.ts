@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { defaultsOf, noObservers, silentLogger, systemClock, systemRandom } from '#common';
 import { ServiceCore } from '#core/api';
 import { computeSettings } from '#core/schemas/compute/settings';
 import { containerDriver, type DriverDetails } from '../drivers/capabilities.ts';
@@ -118,7 +118,13 @@ test('a member can neither create nor rebuild a container', async () => {
 });
 
 test('an upgraded cloud allows containers for members only if a member had one', async () => {
-  const parts = { state: cloud.state, clock: systemClock, random: systemRandom, log: silentLogger };
+  const parts = {
+    state: cloud.state,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const core = Object.assign(new ServiceCore<ComputeTables>(parts), {
     settings: defaultsOf(computeSettings),
     projects: { exists: async () => true, isAdmin: async (id: string) => id === 'user-admin' },

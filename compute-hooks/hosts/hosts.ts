@@ -62,9 +62,9 @@ export class HostRegistry {
     for (const host of this.core.hosts.values()) await this.reconcileOne(host);
     try {
       await reclaimServers(this.core);
-      reportSuccess(this.core.log, { name: 'deleted server cleanup' });
+      reportSuccess(this.core.observers, { name: 'deleted server cleanup' });
     } catch (error) {
-      reportFailure(this.core.log, { name: 'deleted server cleanup' }, error);
+      reportFailure(this.core.observers, { name: 'deleted server cleanup' }, error);
       this.core.log.warn(
         { err: error },
         `could not reclaim soft-deleted servers: ${messageOf(error)}`,
@@ -77,9 +77,9 @@ export class HostRegistry {
     try {
       await register(this.core, host);
       await reconcileHost(this.core, host);
-      reportSuccess(this.core.log, work);
+      reportSuccess(this.core.observers, work);
     } catch (error) {
-      reportFailure(this.core.log, work, error);
+      reportFailure(this.core.observers, work, error);
       this.core.log.warn(
         { err: error, host: host.name },
         `could not reconcile guests: ${messageOf(error)}`,
@@ -107,9 +107,9 @@ export class HostRegistry {
         .set({ seen_at_us: this.core.clock.latestUs() })
         .where('name', 'in', names)
         .execute();
-      reportSuccess(this.core.log, { name: 'host heartbeat' });
+      reportSuccess(this.core.observers, { name: 'host heartbeat' });
     } catch (error) {
-      reportFailure(this.core.log, { name: 'host heartbeat' }, error);
+      reportFailure(this.core.observers, { name: 'host heartbeat' }, error);
       this.core.log.warn(
         { err: error },
         `could not record the host heartbeat: ${messageOf(error)}`,

@@ -1,6 +1,6 @@
 /** The compute API on a temporary database, with fake hypervisors and disks. */
 
-import { type Clock, Failure, systemClock } from '#common';
+import { type Clock, Failure, noObservers, systemClock } from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import type { Operations } from '#core/operations';
 import { computeMigrations } from '#core/schemas/compute/migrations/index';
@@ -127,6 +127,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
             return () => listeners.delete(listener);
           },
         },
+        observers: noObservers,
       });
       return {
         compute,

@@ -1,6 +1,6 @@
 /** The base of each service's core: tables, transactions, clock, IDs and log. */
 import type { Kysely, Transaction } from 'kysely';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import { type Clock, type Logger, type Random, randomUuid, type WorkObservers } from '#common';
 import { type State, tablesOf } from '#core/state';
 
 export interface ServiceParts {
@@ -8,6 +8,7 @@ export interface ServiceParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 export class ServiceCore<Tables extends Record<string, Record<string, unknown>>> {
@@ -16,13 +17,15 @@ export class ServiceCore<Tables extends Record<string, Record<string, unknown>>>
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 
-  constructor({ state, clock, random, log }: ServiceParts) {
+  constructor({ state, clock, random, log, observers }: ServiceParts) {
     this.state = state;
     this.db = state.db as Kysely<Tables>;
     this.clock = clock;
     this.random = random;
     this.log = log;
+    this.observers = observers;
   }
 
   newId(): string {

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  noObservers,
   silentLogger,
   systemClock,
   systemRandom,
@@ -97,7 +98,13 @@ const waits = declareWorkflow({
 beforeAll(async () => {
   database = new TestDatabase('sqlite');
   state = await database.open([operationMigrations, journalMigrations, usageMigrations]);
-  const parts = { state, clock: systemClock, random: systemRandom, log: silentLogger };
+  const parts = {
+    state,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const events = new Events(state, systemClock, systemRandom);
   audit = new AuditTrail({ ...parts, settings: defaultsOf(journalSettings) });
   operations = createOperations({

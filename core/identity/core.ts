@@ -17,6 +17,7 @@ import {
   reportFailure,
   reportSuccess,
   type Timer,
+  type WorkObservers,
 } from '#common';
 import { findRow, isPostgres, type State } from '#core/state';
 import { AtRestCipher } from './at-rest-cipher.ts';
@@ -75,6 +76,7 @@ export interface CoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 export class IdentityCore {
@@ -88,6 +90,7 @@ export class IdentityCore {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly passwords: Passwords;
   readonly sealer: AtRestCipher;
   readonly keyring: Keyring;
@@ -129,6 +132,7 @@ export class IdentityCore {
     this.clock = options.clock;
     this.random = options.random;
     this.log = options.log;
+    this.observers = options.observers;
     this.passwords = new Passwords(options.settings, options.random);
     this.sealer = new AtRestCipher(options.sealingKey, options.random);
     this.keyring = new Keyring({
@@ -277,9 +281,9 @@ export class IdentityCore {
       if (isNews) await this.refresh(epoch);
       if (isNews || this.publisher?.isAt(epoch) === false) await this.publisher?.publish();
       if (this.mustRotate()) await this.rotateTokenKey();
-      reportSuccess(this.log, { name: 'identity refresh' });
+      reportSuccess(this.observers, { name: 'identity refresh' });
     } catch (error) {
-      reportFailure(this.log, { name: 'identity refresh' }, error);
+      reportFailure(this.observers, { name: 'identity refresh' }, error);
       // The next poll retries, but the caches are stale meanwhile, so this is a warning.
       if (!this.closed)
         this.log.error(

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { type Clock, silentLogger, systemClock } from '#common';
+import { type Clock, noObservers, silentLogger, systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { startKeyUsePruning } from './key-use-pruning.ts';
 import type { IdentityTables } from './tables.ts';
@@ -21,7 +21,7 @@ test('the last use of a key is kept until the key or its user is deleted', async
   const used = new Set([accessKey, ...iamKeys, 'revoked']);
   const db = cloud.state.db.$extendTables<IdentityTables>();
   const pruning = startKeyUsePruning(
-    { db, clock, log: silentLogger },
+    { db, clock, log: silentLogger, observers: noObservers },
     {
       isIamKey: async (name) => iamKeys.includes(name),
       deleteUse: async ({ name }) => void used.delete(name),

@@ -12,7 +12,7 @@ const pageMax = 100;
 const pace = { restRatio: 20, idleMs: 3_600_000 };
 
 export function startKeyUsePruning(
-  { db, clock, log }: Pick<IdentityCore, 'db' | 'clock' | 'log'>,
+  { db, clock, log, observers }: Pick<IdentityCore, 'db' | 'clock' | 'log' | 'observers'>,
   keys: Omit<S3Keys, 'findLastUseMs' | 'noteUse'>,
 ): RunningJob {
   const firstRoundMs = clock.monotonicMs() + pace.idleMs / 2;
@@ -30,5 +30,5 @@ export function startKeyUsePruning(
     if (!more) after = '';
     return more ? 'busy' : 'idle';
   };
-  return startJob({ name: 'key-use-pruning', step }, { clock, log, ...pace });
+  return startJob({ name: 'key-use-pruning', step }, { clock, log, observers, ...pace });
 }

@@ -2,7 +2,7 @@
  * Passes the audit log to the queue of each target that subscribes to it. A target's cursor moves
  * only after the queue has stored the records, so a crash repeats some records and loses none.
  */
-import { type Clock, type Logger, startJob, type WakeableJob } from '#common';
+import { type Clock, type Logger, startJob, type WakeableJob, type WorkObservers } from '#common';
 import type { IdentifiedRecord } from '#common/audit/outbox-row';
 import type { State } from '#core/state';
 import type { AuditTrail } from './audit.ts';
@@ -19,6 +19,7 @@ export interface ForwardingOptions {
   readonly audit: Pick<AuditTrail, 'follow'>;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   targets(): Promise<readonly AuditTarget[]>;
   /** Returns how many of the first records are stored. The other records wait in the log. */
   enqueue(target: string, records: readonly IdentifiedRecord[]): Promise<number>;
@@ -29,7 +30,7 @@ const withTargetsMs = 1_000;
 const withoutTargetsMs = 15_000;
 
 export function startAuditForwarding(options: ForwardingOptions): WakeableJob {
-  const { state, audit, clock, log } = options;
+  const { state, audit, clock, log, observers } = options;
   const db = state.db.$extendTables<JournalTables>();
   /** Returns true if more records may wait. */
   const forward = async ({ name, sinceUs }: AuditTarget): Promise<boolean> => {
@@ -51,6 +52,6 @@ export function startAuditForwarding(options: ForwardingOptions): WakeableJob {
     for (const result of results) if (result.status === 'rejected') throw result.reason;
     return results.some((one) => one.status === 'fulfilled' && one.value) ? 'busy' : 'idle';
   };
-  const pace = { clock, log, restRatio: 1, idleMs: () => idleMs };
+  const pace = { clock, log, observers, restRatio: 1, idleMs: () => idleMs };
   return startJob({ name: 'audit forwarding', step }, pace);
 }

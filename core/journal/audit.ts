@@ -16,6 +16,7 @@ import {
   startJob,
   type Timer,
   unlessLate,
+  type WorkObservers,
 } from '#common';
 import { type AuditRecord, bounded } from '#common/audit/audit-record';
 import type { IdentifiedRecord } from '#common/audit/outbox-row';
@@ -63,6 +64,7 @@ export interface AuditOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly outbox?: IntakeOptions['outbox'] | undefined;
   readonly findName?: (of: ResourceRef) => Promise<string | undefined>;
 }
@@ -84,13 +86,13 @@ export class AuditTrail {
   private writing: Promise<void> = Promise.resolve();
 
   constructor(options: AuditOptions) {
-    const { outbox, clock, log } = options;
+    const { outbox, clock, log, observers } = options;
     this.options = options;
     this.db = options.state.db.$extendTables<JournalTables>();
     if (outbox === undefined) return;
     const intake = new AuditIntake({ outbox, clock, store: (records) => this.store(records) });
     const step = (signal: AbortSignal) => intake.take(signal).then(() => 'idle' as const);
-    const pace = { clock, log, restRatio: 0, idleMs: intakeEveryMs };
+    const pace = { clock, log, observers, restRatio: 0, idleMs: intakeEveryMs };
     this.intake = intake;
     this.intakeJob = startJob({ name: 'audit intake', step }, pace);
   }
@@ -127,14 +129,14 @@ export class AuditTrail {
   }
 
   private async flush(): Promise<void> {
-    const { log } = this.options;
+    const { log, observers } = this.options;
     while (this.waiting.length > 0) {
       const group = this.waiting.splice(0, groupMax);
       try {
         await this.store(group);
-        reportSuccess(log, { name: 'audit trail' });
+        reportSuccess(observers, { name: 'audit trail' });
       } catch (error) {
-        reportFailure(log, { name: 'audit trail' }, error);
+        reportFailure(observers, { name: 'audit trail' }, error);
         log.error({ err: error, records: group.length }, 'failed to write audit records');
         if (isFailure(error, 'closed')) return;
         for (const record of group) log.warn(record, 'audit record not stored in the database');

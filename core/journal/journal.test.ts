@@ -2,7 +2,14 @@
 // @also postgresql
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { defaultsOf, silentLogger, systemClock, systemRandom, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  VirtualClock,
+} from '#common';
 import { AuditOutbox } from '#common/audit/audit-outbox';
 import type { OutboxRows } from '#common/audit/outbox-row';
 import { withCode } from '#common/testing/failures';
@@ -142,6 +149,7 @@ describe.each(engines)('the journal on %s', (engine) => {
       clock: systemClock,
       random: systemRandom,
       log: silentLogger,
+      observers: noObservers,
     });
     for (let at = 0; at < 1_200; at++)
       audit.record(
@@ -179,7 +187,12 @@ describe.each(engines)('the journal on %s', (engine) => {
         rows.delete(name);
       },
     };
-    const parts = { clock: systemClock, random: systemRandom, log: silentLogger };
+    const parts = {
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLogger,
+      observers: noObservers,
+    };
     const dataPlane = new AuditOutbox({ ...parts, rows: outbox });
     for (let at = 0; at < 60; at++) await dataPlane.record(record({ resourceName: `b\0${at}` }));
     rows.set('later release', '{"format":"pileus-audit","version":2}');
@@ -196,7 +209,7 @@ describe.each(engines)('the journal on %s', (engine) => {
   });
 
   it('follows the audit log in the order of arrival, and passes it to each target', async () => {
-    const parts = { state, clock: systemClock, log: silentLogger };
+    const parts = { state, clock: systemClock, log: silentLogger, observers: noObservers };
     const audit = new AuditTrail({ ...parts, settings, random: systemRandom });
     const add = (resourceName: string, atUs: number) =>
       audit.record(record({ resourceName, atUs }));
@@ -245,7 +258,14 @@ describe.each(engines)('the journal on %s', (engine) => {
         return isRecovery;
       };
       // Stopping waits for the first step.
-      await startJournalPruning({ state, settings, clock, log: silentLogger, isHeld }).stop();
+      await startJournalPruning({
+        state,
+        settings,
+        clock,
+        log: silentLogger,
+        observers: noObservers,
+        isHeld,
+      }).stop();
       expect(await events.list({ limit: 10 })).toHaveLength(1);
     },
   );
@@ -261,11 +281,18 @@ describe.each(engines)('the journal on %s', (engine) => {
       clock,
       random: systemRandom,
       log: silentLogger,
+      observers: noObservers,
     });
     audit.record(record({ atUs: 0 }));
     audit.record(record({ atUs: clock.nowUs() }));
     await audit.close();
-    const keeping = startJournalPruning({ state, settings, clock, log: silentLogger });
+    const keeping = startJournalPruning({
+      state,
+      settings,
+      clock,
+      log: silentLogger,
+      observers: noObservers,
+    });
     const events = new Events(state, clock, systemRandom);
     await until(async () =>
       expect((await events.list({ limit: 10 })).map(({ type }) => type)).toEqual(['new']),

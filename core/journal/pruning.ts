@@ -1,6 +1,6 @@
 /** Deletes expired events and audit records, in bounded batches. */
 
-import { type Clock, type Logger, type RunningJob, startJob } from '#common';
+import { type Clock, type Logger, type RunningJob, startJob, type WorkObservers } from '#common';
 import type { State } from '#core/state';
 import type { JournalTables } from './migrations.ts';
 import type { JournalSettings } from './settings.ts';
@@ -14,9 +14,10 @@ export function startJournalPruning(options: {
   readonly settings: JournalSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly isHeld?: () => Promise<boolean>;
 }): RunningJob {
-  const { state, settings, clock, log } = options;
+  const { state, settings, clock, log, observers } = options;
   const db = state.db.$extendTables<JournalTables>();
   const work = {
     name: 'journal',
@@ -38,5 +39,5 @@ export function startJournalPruning(options: {
       return deleted.numDeletedRows + also.numDeletedRows > 0n ? 'busy' : 'idle';
     },
   } as const;
-  return startJob(work, { clock, log, restRatio: 4, idleMs });
+  return startJob(work, { clock, log, observers, restRatio: 4, idleMs });
 }

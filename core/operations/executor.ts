@@ -9,6 +9,7 @@ import {
   reportFailure,
   reportSuccess,
   type Timer,
+  type WorkObservers,
 } from '#common';
 import { type CountedGroup, type Group, limitsOf, planStarts } from './pools.ts';
 import type { OperationRow } from './record.ts';
@@ -43,6 +44,7 @@ export class Executor {
   private readonly runnerParts: RunnerParts;
   private readonly clock: Clock;
   private readonly log: Logger;
+  private readonly observers: WorkObservers;
   private readonly running = new Map<string, Slot>();
   private readonly ends = new Set<Promise<void>>();
   /** Only projects with due operations are remembered. */
@@ -62,6 +64,7 @@ export class Executor {
     this.parts = parts;
     this.clock = parts.clock;
     this.log = parts.log;
+    this.observers = parts.observers;
     this.runnerParts = { ...parts, childrenCancelled: (id) => this.stopChildren(id) };
   }
 
@@ -134,7 +137,7 @@ export class Executor {
   private every(delayMs: number, work: () => Promise<void>): void {
     if (this.closed) return;
     const timer = pollAfter(this.parts, delayMs, () => {
-      if (this.running.size > 0) noteActivity(this.log);
+      if (this.running.size > 0) noteActivity(this.observers);
       this.timers.delete(timer);
       void this.guard(work).finally(() => this.every(delayMs, work));
     });
@@ -145,9 +148,9 @@ export class Executor {
   private async guard(work: () => Promise<void>): Promise<void> {
     try {
       await work();
-      reportSuccess(this.log, { name: 'operation scheduling' });
+      reportSuccess(this.observers, { name: 'operation scheduling' });
     } catch (error) {
-      reportFailure(this.log, { name: 'operation scheduling' }, error);
+      reportFailure(this.observers, { name: 'operation scheduling' }, error);
       if (!this.closed) this.log.error({ err: error }, 'failed to schedule operations');
     }
   }
@@ -198,7 +201,7 @@ export class Executor {
     const slot: Slot = { id, projectId, workflow: workflow.name, runner, awaited: 0 };
     this.running.set(id, slot);
     // Leases are renewed at the usual pace while an operation runs.
-    noteActivity(this.log);
+    noteActivity(this.observers);
     const ended = currentSlot
       .run(slot, () => this.work(runner, id))
       .finally(() => this.ends.delete(ended));

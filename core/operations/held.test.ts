@@ -7,6 +7,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  noObservers,
   silentLogger,
   systemClock,
   systemRandom,
@@ -69,6 +70,7 @@ describe.each(engines)('after a restore on %s', (engine) => {
       clock: systemClock,
       random: systemRandom,
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
     });
     operations.add([

@@ -9,6 +9,7 @@ import {
   pollUntil,
   type Random,
   randomUuid,
+  type WorkObservers,
 } from '#common';
 import type { Page } from '#core/api';
 import { type AnyTransaction, findRow, type State, tablesOf } from '#core/state';
@@ -41,6 +42,7 @@ export interface OperationsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly metrics: Metrics;
   readonly announce?: () => void;
   /** Called in the transactions that start and end an operation, for the event feed. */
@@ -113,6 +115,7 @@ class StoredOperations implements Operations {
 
     const { settings, clock, owner } = options;
     const log = options.log.child({ room: 'operations' });
+    const { observers } = options;
     this.backlog = new Backlog({ store: this.store, workflows: this.workflows, settings, clock });
     this.restore = new RestoreState({
       store: this.store,
@@ -128,6 +131,7 @@ class StoredOperations implements Operations {
       settings,
       clock,
       log,
+      observers,
       owner,
       children: childStarter(
         this.store,

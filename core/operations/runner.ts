@@ -20,6 +20,7 @@ import {
   reportFailure,
   reportSuccess,
   type Work,
+  type WorkObservers,
 } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
 import type { ChildStarter } from './children.ts';
@@ -35,6 +36,7 @@ export interface RunnerParts {
   readonly settings: OperationSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly children: ChildStarter;
   /** For tests: called at every crash point. */
   readonly reached: (point: string) => void;
@@ -95,13 +97,13 @@ export class Runner {
         return this.release({ waitMs: 0 });
       const pause = await this.advance();
       if (pause !== undefined) return this.release(pause);
-      reportSuccess(this.parts.log, this.asWork());
+      reportSuccess(this.parts.observers, this.asWork());
       if (hasEnded(this.row)) return undefined;
     }
   }
 
   reportStuck(error: unknown): void {
-    reportFailure(this.parts.log, this.asWork(), error);
+    reportFailure(this.parts.observers, this.asWork(), error);
   }
 
   private async noteStuck(step: Step<unknown>, error: unknown): Promise<void> {
@@ -164,7 +166,7 @@ export class Runner {
       this.parts.reached(`${step.name}:worked`);
       await this.done(step, result);
       this.account(step, startedMs, true);
-      reportSuccess(this.parts.log, this.asWork());
+      reportSuccess(this.parts.observers, this.asWork());
       this.parts.reached(`${step.name}:recorded`);
       // `begin` erased the wake-up of a cancellation that arrived just before it.
       if (result.againAfterMs === undefined || this.mustRollBack()) return undefined;

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { expect, test } from 'vitest';
-import { createLogger, Failure, VirtualClock, WorkHealth } from '#common';
+import { Failure, VirtualClock, WorkHealth } from '#common';
 import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { declareWorkflow, operationMigrations } from './index.ts';
@@ -12,7 +12,6 @@ test.each([
 ])('an operation that keeps failing %s is listed until it ends', async (_when, more, state) => {
   const clock = new VirtualClock();
   const health = new WorkHealth(clock);
-  const log = createLogger({ level: 'silent', work: health });
   let isBroken = true;
   const run = async (): Promise<undefined> => {
     await clock.advance(20_000);
@@ -23,7 +22,7 @@ test.each([
   const database = new TestDatabase('sqlite');
   const room = await openSample(database.folder, {
     workflows,
-    log,
+    observers: { work: health },
     state: await database.open([operationMigrations]),
   });
   try {

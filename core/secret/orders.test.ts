@@ -1,6 +1,6 @@
 /** A crash at any point of an order leaves exactly the ordered keys, and no orphans. */
 import { expect, it } from 'vitest';
-import { defaultsOf, systemClock } from '#common';
+import { defaultsOf, noObservers, systemClock } from '#common';
 import { type State, tablesOf } from '#core/state';
 import { startServiceCloud } from '../api/testing/service-cloud.ts';
 import { crashTestWorkflow } from '../operations/testing/crash-test.ts';
@@ -33,6 +33,7 @@ it('completes exactly once after a crash at any point', async () => {
               dataKeys,
               settings,
               authenticate,
+              observers: noObservers,
             });
             return { services: { '': service } };
           },

@@ -7,6 +7,7 @@ import {
   type RoundProgress,
   startJob,
   trackJob,
+  type WorkObservers,
 } from '#common';
 import type { State } from '#core/state';
 import { listUsage, type UsageSpan } from './reading.ts';
@@ -25,6 +26,7 @@ export interface StoredBytesParts {
   };
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 const hourUs = 3_600_000_000;
@@ -42,7 +44,7 @@ const kind = 'object-storage';
 /** Runs a round at each full hour. Rounds are idempotent, so several API nodes may run them. */
 export function followStoredBytes(parts: StoredBytesParts, opened: AsyncDisposableStack): void {
   let dueUs = parts.clock.nowUs() + restUs;
-  const job = trackJob(parts.log, { name: 'usage' });
+  const job = trackJob(parts.observers, { name: 'usage' });
   const running = startJob(
     {
       name: 'stored-bytes',
@@ -58,7 +60,14 @@ export function followStoredBytes(parts: StoredBytesParts, opened: AsyncDisposab
         return 'idle';
       },
     },
-    { clock: parts.clock, log: parts.log, restRatio: 1, idleMs: checkEveryMs, isPoll: true },
+    {
+      clock: parts.clock,
+      log: parts.log,
+      observers: parts.observers,
+      restRatio: 1,
+      idleMs: checkEveryMs,
+      isPoll: true,
+    },
   );
   opened.defer(() => running.stop().then(job.close));
 }
@@ -70,7 +79,7 @@ interface Round {
 
 /** Visits every project once, beginning where an interrupted round stopped. */
 export async function writeStoredBytes(
-  parts: Omit<StoredBytesParts, 'log'>,
+  parts: Omit<StoredBytesParts, 'log' | 'observers'>,
   { signal, report }: Round = {},
 ): Promise<void> {
   const { notes, clock } = parts;
@@ -110,7 +119,7 @@ async function recordedProjects({
 }
 
 async function writeProject(
-  { state, totalsOf, clock }: Omit<StoredBytesParts, 'log'>,
+  { state, totalsOf, clock }: Omit<StoredBytesParts, 'log' | 'observers'>,
   projectId: string,
   isRecorded: boolean,
 ): Promise<void> {

@@ -33,10 +33,10 @@ export class KeptData {
   }
 
   start(opened: AsyncDisposableStack): void {
-    const { clock, log, onKeptChange } = this.core;
+    const { clock, log, observers, onKeptChange } = this.core;
     const work = { name: 'kept-volume-data', step: () => this.step() };
     const idleMs = () => Math.max(1, this.roundDueMs - clock.monotonicMs());
-    const job = startJob(work, { clock, log, restRatio: 3, idleMs });
+    const job = startJob(work, { clock, log, observers, restRatio: 3, idleMs });
     onKeptChange.push(job.wake);
     opened.defer(() => job.stop());
   }

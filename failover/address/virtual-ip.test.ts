@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { silentLogger as log } from '#common';
+import { silentLogger as log, noObservers } from '#common';
 import { HeartbeatReports } from '#membership/members/mesh/heartbeat-reports';
 import { FakeMembers } from '../testing/fake-members.ts';
 import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
@@ -19,7 +19,7 @@ function cluster() {
       peers,
       reports,
       shared,
-      context: { clock, log },
+      context: { clock, log, observers: noObservers },
       address: {
         listen: async () => ({
           disconnect: () => note('disconnect'),

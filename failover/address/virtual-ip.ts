@@ -1,5 +1,12 @@
 /** Holds the virtual IP while this member has the lease, and listens on it. */
-import { backoffMs, type Clock, type Logger, messageOf, pollAfter } from '#common';
+import {
+  backoffMs,
+  type Clock,
+  type Logger,
+  messageOf,
+  pollAfter,
+  type WorkObservers,
+} from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
 import type { MemberContext, SharedListeners } from '#membership/members/member-interfaces';
 import { AddressLease } from './address-lease.ts';
@@ -7,7 +14,11 @@ import type { InterfaceAddress } from './interface-address.ts';
 import { StrandedClients } from './stranded-clients.ts';
 
 export interface VirtualIpParts extends Pick<MemberContext, 'peers' | 'reports' | 'isServing'> {
-  readonly context: { readonly clock: Clock; readonly log: Logger };
+  readonly context: {
+    readonly clock: Clock;
+    readonly log: Logger;
+    readonly observers: WorkObservers;
+  };
   readonly shared: Pick<MemberContext['shared'], 'get'>;
   readonly address: Pick<MemberContext['address'], 'listen'>;
 }

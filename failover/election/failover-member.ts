@@ -12,7 +12,7 @@ interface FailoverSettings {
 
 export type FailoverContext = Pick<
   ProcessContext<FailoverSettings>,
-  'settings' | 'clock' | 'random' | 'log' | 'metrics'
+  'settings' | 'clock' | 'random' | 'log' | 'observers' | 'metrics'
 >;
 
 type Hooks =

@@ -25,7 +25,7 @@ export class LeaseFailover implements FailoverMode {
 
   constructor(member: FailoverMember, opened: AsyncDisposableStack) {
     const { peers, leadership } = member;
-    const { clock, log, settings } = member.context;
+    const { clock, log, observers, settings } = member.context;
     const session = new SqlSession(settings.state.url, 5_000);
     this.member = member;
     this.lease = new ControllerLease(session, peers.self.name);
@@ -38,7 +38,7 @@ export class LeaseFailover implements FailoverMode {
       if (this.hasLease) await ifReachable(election.handOver(undefined));
     });
     const run = () => this.candidate.step();
-    repeat({ clock, log, name: 'controller-election', everyMs: 1_000, run }, opened);
+    repeat({ clock, log, observers, name: 'controller-election', everyMs: 1_000, run }, opened);
   }
 
   status(): ModeStatus {

@@ -64,7 +64,7 @@ export class ManagedFailover implements FailoverMode {
 
   constructor(member: FailoverMember, plans: PlanStore, opened: AsyncDisposableStack) {
     const { peers, leadership } = member;
-    const { clock, log } = member.context;
+    const { clock, log, observers } = member.context;
     const engines = new DatabaseEngines(member);
     this.member = member;
     this.clock = clock;
@@ -88,7 +88,7 @@ export class ManagedFailover implements FailoverMode {
     opened.defer(() => engines.stop());
     opened.defer(() => this.candidate.close());
     const every = (everyMs: number, name: string, run: (signal: AbortSignal) => Promise<void>) =>
-      repeat({ clock, log, name, everyMs, run }, opened);
+      repeat({ clock, log, observers, name, everyMs, run }, opened);
     every(1_000, 'database-engines', (signal) =>
       this.enginesLock.within(() => this.supervise(signal)),
     );

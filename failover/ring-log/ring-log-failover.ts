@@ -42,12 +42,12 @@ export class RingLogFailover implements FailoverMode {
         : folder.files.existsSync(restoreMarkerPath(folder));
       if (isDue) await this.takeOver();
     };
-    const { clock, log } = context;
-    repeatPoll({ clock, log, name: 'sqlite-takeover', everyMs: 5_000, run }, opened);
+    const { clock, log, observers } = context;
+    repeatPoll({ clock, log, observers, name: 'sqlite-takeover', everyMs: 5_000, run }, opened);
     this.takeover = new Takeover(member, () => this.takeOver());
     const watch = async () => isInUse() && this.takeover.step();
     repeatPoll(
-      { clock, log, name: 'controller-takeover', everyMs: successionStepMs, run: watch },
+      { clock, log, observers, name: 'controller-takeover', everyMs: successionStepMs, run: watch },
       opened,
     );
   }

@@ -67,7 +67,7 @@ export class SoleLog implements CommitLog {
 
   /** Call this once the database has its tables. */
   async start(opened: AsyncDisposableStack): Promise<void> {
-    const { clock, log } = this.parts;
+    const { clock, log, observers } = this.parts;
     await this.resume();
     const step = async () => {
       await this.resume();
@@ -76,7 +76,7 @@ export class SoleLog implements CommitLog {
       return 'idle' as const;
     };
     const pace = { restRatio: 1, idleMs: everyMs, isPoll: true };
-    const job = startJob({ name: 'database-snapshot', step }, { clock, log, ...pace });
+    const job = startJob({ name: 'database-snapshot', step }, { clock, log, observers, ...pace });
     opened.defer(() => job.stop());
   }
 

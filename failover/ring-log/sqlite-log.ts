@@ -2,7 +2,15 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { type Clock, Failure, isFailure, type Logger, startJob, systemFiles } from '#common';
+import {
+  type Clock,
+  Failure,
+  isFailure,
+  type Logger,
+  startJob,
+  systemFiles,
+  type WorkObservers,
+} from '#common';
 import {
   type CommitLog,
   checkLoggedFile,
@@ -27,6 +35,7 @@ export interface SqliteLogParts extends LogRowsParts, OpenOptions, SqliteAccess 
   readonly path: string;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 const fullPauseMs = 120_000;
@@ -36,7 +45,7 @@ export async function openSqliteLog(
   parts: SqliteLogParts,
   opened: AsyncDisposableStack,
 ): Promise<CommitLog> {
-  const { clock, log } = parts;
+  const { clock, log, observers } = parts;
   fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
   const ringLog = await RingLog.open(new LogRows(parts), sqliteCopy(parts), parts);
   let failure: { readonly error: unknown; readonly atMs: number } | undefined;
@@ -54,7 +63,7 @@ export async function openSqliteLog(
   };
   const compaction = startJob(
     { name: 'database-snapshot', step },
-    { clock, log, restRatio: 1, idleMs: 5_000, isPoll: true },
+    { clock, log, observers, restRatio: 1, idleMs: 5_000, isPoll: true },
   );
   opened.defer(() => compaction.stop());
   return {

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -37,6 +38,7 @@ export class FakeMembers {
     clock: this.clock,
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
   };
   private readonly values = new Map<string, unknown>();

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -29,6 +30,7 @@ export function loggedDatabases() {
     clock: systemClock,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createCluster({

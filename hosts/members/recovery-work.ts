@@ -3,7 +3,14 @@
  * cleanup after a member's removal.
  */
 import type { Networks } from '#cloud/network';
-import { type Clock, type Logger, reportFailure, reportSuccess, type Timer } from '#common';
+import {
+  type Clock,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  type Timer,
+  type WorkObservers,
+} from '#common';
 import { type Compute, type EnrolledHosts, type HostLeases, recoverHost } from '#compute-hooks';
 import type { MemberHosts } from './member-hosts.ts';
 
@@ -15,6 +22,7 @@ export interface RecoveryParts {
   readonly compute: Compute;
   readonly networks: Networks;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 const passMs = 1_000;
@@ -25,8 +33,8 @@ export function startRecovery(parts: RecoveryParts, opened: AsyncDisposableStack
   let isClosed = false;
   const run = async (): Promise<void> => {
     await pass(parts).then(
-      () => reportSuccess(parts.log, work),
-      (error: unknown) => reportFailure(parts.log, work, error),
+      () => reportSuccess(parts.observers, work),
+      (error: unknown) => reportFailure(parts.observers, work, error),
     );
     if (isClosed) return;
     timer = parts.clock.after(passMs, () => {

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  noObservers,
   silentLogger,
   systemClock,
   unlimitedMemory,
@@ -31,6 +32,7 @@ function start(world: ReplicatorFixture) {
     cursors: memoryCursors(),
     clock: systemClock,
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
   });
   // Enabled only now, so that no pass starts by itself.

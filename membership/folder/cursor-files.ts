@@ -1,7 +1,7 @@
 /** The replicator's cursors, one file each. An unreadable cursor only restarts its pass. */
 
 import { join } from 'node:path';
-import { type Logger, replaceWhole, reportFailure, reportSuccess } from '#common';
+import { replaceWhole, reportFailure, reportSuccess, type WorkObservers } from '#common';
 import type { CursorStore } from '#replicator';
 import type { DataFolder } from './data-folder.ts';
 
@@ -11,7 +11,7 @@ const work = { name: 'saving of repair cursors' };
 export async function openCursors(
   folder: DataFolder,
   name: string,
-  log: Logger,
+  observers: WorkObservers,
 ): Promise<CursorStore> {
   const directory = folder.path(name);
   await folder.disk.makeDirectory(directory);
@@ -34,10 +34,10 @@ export async function openCursors(
       try {
         await write(name, text);
         unsaved.delete(name);
-        reportSuccess(log, work);
+        reportSuccess(observers, work);
       } catch (error) {
         unsaved.set(name, text);
-        reportFailure(log, work, error);
+        reportFailure(observers, work, error);
       }
     },
   };

@@ -6,6 +6,7 @@
 
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import type { WorkObservers } from '#common';
 import type { Clock } from '#common/clock';
 import { systemCodeOf } from '#common/failure';
 import type { Logger } from '#common/log';
@@ -94,16 +95,17 @@ export function startFileScrubber(
   folder: DataFolder,
   clock: Clock,
   log: Logger,
+  observers: WorkObservers,
 ): Pick<RunningJob, 'stop'> {
   const step = async () => {
     // Once the page cache has dropped the file, reading it would wake a resting disk.
-    const ofDevices = log.idleness?.isIdle === true ? [] : await scrubDeviceFiles(folder);
+    const ofDevices = observers.idleness?.isIdle === true ? [] : await scrubDeviceFiles(folder);
     for (const name of [...scrubFiles(folder), ...ofDevices])
       log.error({ name }, 'restored a corrupt file of the data folder from its copy');
     return 'idle' as const;
   };
   const pace = { restRatio: 0, idleMs: everyMs, isPoll: true };
-  const job = startJob({ name: 'kept-files', step }, { clock, log, ...pace });
+  const job = startJob({ name: 'kept-files', step }, { clock, log, observers, ...pace });
   return {
     stop: async () => {
       await job.stop();

@@ -47,15 +47,18 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
     'maintenance',
   );
 
-  const { clock, log } = context;
+  const { clock, log, observers } = context;
   const pass = async () => {
     if (leadership.isLeading()) await maintenance.pass();
     await (leadership.isLeading() ? upgrade.pass() : upgrade.takeOverFromOlder());
   };
   const run = (signal: AbortSignal) => unlessStopped(lock.within(pass), signal);
-  repeatPoll({ clock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
+  repeatPoll({ clock, name: 'maintenance', everyMs: 1_000, log, observers, run }, opened);
   const drainPass = (signal: AbortSignal) => drain.pass(signal);
-  repeatPoll({ clock, name: 'automatic drain', everyMs: 2_000, log, run: drainPass }, opened);
+  repeatPoll(
+    { clock, name: 'automatic drain', everyMs: 2_000, log, observers, run: drainPass },
+    opened,
+  );
   new Gauge({
     name: 'pileus_machine_maintenance',
     help: '1 for a machine in maintenance, or one that a rolling upgrade is restarting.',

@@ -1,6 +1,6 @@
 /** A member without its roles: the cluster record, the mesh, and the handling of heartbeats. */
 
-import { type Clock, type Logger, noteActivity, pollUntil } from '#common';
+import { type Clock, type Logger, noteActivity, pollUntil, type WorkObservers } from '#common';
 import type { MembershipSettings } from '../context.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import type { Membership } from '../membership.ts';
@@ -41,6 +41,7 @@ import type { MeshTransport } from './mesh/transport.ts';
 export interface CoreParts {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly settings: Pick<
     MembershipSettings['cloud'],
     'memberTimeoutMs' | 'waveMovesMax' | 'drainAfterMs'
@@ -66,6 +67,7 @@ export function prepareMember(
 export class MemberCore {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly settings: CoreParts['settings'];
   readonly membership: Membership;
   readonly record: ReplicatedRecord<ClusterRecord>;
@@ -89,10 +91,11 @@ export class MemberCore {
   private wasExpelled = false;
 
   constructor(parts: CoreParts) {
-    const { clock, log, settings, store, transport } = parts;
+    const { clock, log, observers, settings, store, transport } = parts;
     const self = memberOf(store.self);
     this.clock = clock;
     this.log = log;
+    this.observers = observers;
     this.settings = settings;
     this.membership = parts.membership;
     this.store = store;
@@ -108,7 +111,7 @@ export class MemberCore {
       transport,
       wasRemoved: (id) => wasRemoved(this.record.value, id),
       verdict: () => connectivity.verdict(),
-      isResting: () => log.idleness?.isIdle === true && !this.reports.needsPace(),
+      isResting: () => observers.idleness?.isIdle === true && !this.reports.needsPace(),
       answer: (caller) => this.answer(caller),
       onHeartbeat: (member, heartbeat, sentMs) => this.onHeartbeat(member, heartbeat, sentMs),
     });
@@ -136,6 +139,7 @@ export class MemberCore {
       mesh,
       record,
       log,
+      observers,
       changed: parts.identityChanged,
     });
     const connectivity: Connectivity = new Connectivity({
@@ -147,14 +151,14 @@ export class MemberCore {
       isLeading: () => record.isLeading,
       whyNotServing: () => this.whyNotServing(),
       decided: (verdict) => {
-        noteFaults(verdict, log);
+        noteFaults(verdict, observers);
         mesh.reroute(verdict);
       },
     });
     this.disks = new DiskLocations(mesh, this.reports, new Listeners(log));
-    this.disks.changes.add(() => noteActivity(log));
-    shareActivity(this.reports, log);
-    this.changes.add(() => noteActivity(log));
+    this.disks.changes.add(() => noteActivity(observers));
+    shareActivity(this.reports, observers);
+    this.changes.add(() => noteActivity(observers));
     const verdict = () => mesh.verdict();
     this.membership.peerReleases.push(() => verdict().members.map((one) => one.version));
     const devices = () => this.membership.local.values();

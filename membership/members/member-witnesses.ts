@@ -174,14 +174,14 @@ export class MemberWitnesses {
   }
 
   private async regainVote(): Promise<void> {
-    const { log } = this.core;
+    const { observers } = this.core;
     if (!this.suffices([...this.reports.keys()])) return;
     this.isLearning = true;
     try {
       if (this.suffices(await this.learnVotes())) await this.guard.regainVote();
-      reportSuccess(log, work);
+      reportSuccess(observers, work);
     } catch (error) {
-      reportFailure(log, work, error);
+      reportFailure(observers, work, error);
     } finally {
       this.isLearning = false;
     }

@@ -6,7 +6,7 @@ import { fitsSocket, localSocketAt } from './node-socket.ts';
 
 export function connectNodes(
   { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer | undefined },
-  { settings, clock, random, net, log, clusterId, name }: MembershipContext,
+  { settings, clock, random, net, log, observers, clusterId, name }: MembershipContext,
 ): MembershipParts['connect'] {
   return ({ socket, host, port, devices }, ringEpoch, isOtherNode) =>
     connectNode({
@@ -25,5 +25,6 @@ export function connectNodes(
       random,
       net,
       log,
+      observers,
     });
 }

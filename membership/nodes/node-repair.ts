@@ -59,7 +59,7 @@ export class NodeRepair {
 
   private async open(map: ClusterMap): Promise<Running> {
     const { folder, devices, connect, context } = this.parts;
-    const { name, log, metrics, settings, clock } = context;
+    const { name, log, observers, metrics, settings, clock } = context;
     const membership = new Membership({
       map,
       connect,
@@ -73,6 +73,7 @@ export class NodeRepair {
     this.opened.defer(() => membership.close());
     const replicator = createReplicator({
       log,
+      observers,
       memoryBudget: context.memoryBudget,
       metrics,
       ring: membership.view,
@@ -81,7 +82,7 @@ export class NodeRepair {
       clock,
       settings: settings.replicator,
       // A folder named `replicator` marks the data folder of a cloud or an API node.
-      cursors: await openCursors(folder, 'scrub', log),
+      cursors: await openCursors(folder, 'scrub', observers),
       isStorageNode: true,
       isPaused: () => true,
       healEveryMs: () => healEveryMs,

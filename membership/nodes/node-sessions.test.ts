@@ -1,7 +1,7 @@
 import { duplexPair } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import { serveCalls } from '#wire';
 import type { Membership } from '../membership.ts';
@@ -19,6 +19,7 @@ function controller() {
   const links = new NodeSessions(
     { map, change, clock: systemClock } as unknown as Membership,
     silentLogger,
+    noObservers,
   );
   const connect = async (name: string, role: string, program: object) => {
     const [ours, theirs] = duplexPair();
@@ -72,6 +73,7 @@ test('a node with a newer map than the controller is reported, with a remedy', a
   const links = new NodeSessions(
     { map, clock: systemClock } as unknown as Membership,
     silentLogger,
+    noObservers,
   );
   const parts = { clock: systemClock, log: silentLogger };
   for (const [name, epoch] of [

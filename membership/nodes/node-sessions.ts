@@ -2,7 +2,14 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, isFailure, type Logger, messageOf, noteActivity } from '#common';
+import {
+  Failure,
+  isFailure,
+  type Logger,
+  messageOf,
+  noteActivity,
+  type WorkObservers,
+} from '#common';
 import { lastingFingerprint, RpcClient } from '#wire';
 import { NodeClocks } from '../clock/node-clocks.ts';
 import { type ClusterMap, encodeMap, MapFile } from '../cluster-map.ts';
@@ -46,6 +53,7 @@ export class NodeSessions implements MapPublisher {
   readonly clocks: NodeClocks;
   private readonly membership: Membership;
   private readonly log: Logger;
+  private readonly observers: WorkObservers;
   private readonly guard: RollbackGuard | undefined;
   private readonly links = new Map<string, NodeSession>();
   /** Why each node of an incompatible release was refused. */
@@ -57,10 +65,16 @@ export class NodeSessions implements MapPublisher {
   private closing = new AbortController();
 
   /** `guard` witnesses the positions of the storage nodes' devices. */
-  constructor(membership: Membership, log: Logger, guard?: RollbackGuard) {
+  constructor(
+    membership: Membership,
+    log: Logger,
+    observers: WorkObservers,
+    guard?: RollbackGuard,
+  ) {
     this.guard = guard;
     this.membership = membership;
     this.log = log;
+    this.observers = observers;
     this.work = new PeerWork(membership.clock, log);
     this.clocks = new NodeClocks(membership.clock, log);
   }
@@ -90,7 +104,7 @@ export class NodeSessions implements MapPublisher {
     this.links.set(name, link);
     this.known.add(name);
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
-    noteActivity(this.log);
+    noteActivity(this.observers);
     void client.ended.then(() => {
       if (this.links.get(name) === link) this.links.delete(name);
       this.log.warn({ node: name }, 'a node is unreachable');

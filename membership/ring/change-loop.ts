@@ -6,12 +6,14 @@ import {
   pollAfter,
   reportFailure,
   reportSuccess,
+  type WorkObservers,
 } from '#common';
 import type { Membership } from '../membership.ts';
 
 export interface ChangeLoopParts {
   readonly membership: Membership;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   advance(signal: AbortSignal): Promise<void>;
   isRunning(): boolean;
   isPaused(): boolean;
@@ -51,23 +53,23 @@ export class ChangeLoop {
   }
 
   private async run(signal: AbortSignal): Promise<void> {
-    const { membership, log, advance, isRunning, isPaused } = this.parts;
+    const { membership, log, observers, advance, isRunning, isPaused } = this.parts;
     while (!signal.aborted && !membership.isFollower) {
       const stepping = new AbortController();
       this.stepping = stepping;
       try {
         await advance(stepping.signal);
         this.lastError = undefined;
-        reportSuccess(log, { name: 'ring change' });
+        reportSuccess(observers, { name: 'ring change' });
       } catch (error) {
         if (stepping.signal.aborted) continue;
         this.lastError = messageOf(error);
-        reportFailure(log, { name: 'ring change' }, error);
+        reportFailure(observers, { name: 'ring change' }, error);
         log.warn({ err: error }, 'ring change step failed; retrying');
       }
       if (!isRunning() && this.lastError === undefined) await this.rest(signal);
       else {
-        if (!isPaused()) noteActivity(log);
+        if (!isPaused()) noteActivity(observers);
         const isIdle = membership.isMember && !isRunning();
         await membership.clock.sleep(isIdle ? idleMs : stepMs, signal).catch(() => undefined);
       }
@@ -76,9 +78,9 @@ export class ChangeLoop {
 
   /** Ends when a change is recorded, at the latest. */
   private async rest(signal: AbortSignal): Promise<void> {
-    const { membership, log } = this.parts;
+    const { membership, observers } = this.parts;
     const ended = Promise.withResolvers<void>();
-    const timer = pollAfter({ clock: membership.clock, log }, idleMs, ended.resolve);
+    const timer = pollAfter({ clock: membership.clock, observers }, idleMs, ended.resolve);
     this.wake = ended.resolve;
     if (!signal.aborted) await ended.promise;
     timer.cancel();

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import type { Replicator } from '#replicator';
@@ -72,6 +72,7 @@ test.each([true, false])(
       replicator: settled as Replicator,
       partitionsMax: 64,
       log: silentLogger,
+      observers: noObservers,
     });
     change.start(opened);
     await membership.adopt({ ...map, epoch: 2, next });
@@ -122,6 +123,7 @@ async function removalWaitingFor(wait: 'release' | 'device' | 'map' | 'nodes') {
       replicator: replicator as Replicator,
       partitionsMax: 64,
       log: silentLogger,
+      observers: noObservers,
     });
   const change = open();
   change.begin(withoutAsking(ringOf([1, 1, 1], ring)), 0);

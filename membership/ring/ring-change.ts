@@ -3,7 +3,7 @@
  * takes the operator's commands, and runs the actions that `next-action.ts` decides.
  */
 
-import { Failure, KeyedLocks, type Logger } from '#common';
+import { Failure, KeyedLocks, type Logger, type WorkObservers } from '#common';
 import type { Ring, RingDevice } from '#ring';
 import type { RingProgress } from '../call-types.ts';
 import type { ClusterNode } from '../cluster-map.ts';
@@ -40,6 +40,7 @@ export interface RingChangeParts extends EffectParts {
   readonly store: RingChangeStore;
   readonly partitionsMax: number;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
@@ -66,6 +67,7 @@ export class RingChange {
     this.loop = new ChangeLoop({
       membership: parts.membership,
       log: parts.log,
+      observers: parts.observers,
       advance: (signal) => this.advance(signal),
       isRunning: () => this.isRunning,
       isPaused: () => this.state.change?.paused === true,

@@ -24,6 +24,7 @@ import {
   reportFailure,
   reportSuccess,
   systemFiles,
+  type WorkObservers,
 } from '#common';
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
 import { passGate } from '#common/outgoing-gate';
@@ -41,6 +42,7 @@ export interface AcmeCertificateParts {
   readonly settings: ApiSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly responseMsMax?: number;
 }
 
@@ -128,7 +130,7 @@ export class AcmeCertificate {
   }
 
   private async ensure(): Promise<CertificateAndKey> {
-    const { log } = this.parts;
+    const { log, observers } = this.parts;
     let valid: CertificateAndKey | undefined;
     try {
       const stored = this.read();
@@ -140,13 +142,13 @@ export class AcmeCertificate {
         renewed !== undefined && attempt.count === 0 && !(await this.isDue(renewed));
       const pair = isCurrent ? renewed : await this.tryOrder(attempt, renewed);
       this.problem = undefined;
-      reportSuccess(log, renewal);
+      reportSuccess(observers, renewal);
       return pair;
     } catch (error) {
       if (this.problem !== messageOf(error))
         log.warn({ err: error }, `cannot obtain a TLS certificate: ${messageOf(error)}`);
       this.problem = messageOf(error);
-      reportFailure(log, renewal, error);
+      reportFailure(observers, renewal, error);
       if (valid === undefined) throw error;
       return valid;
     }

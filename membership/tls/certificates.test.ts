@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   systemClock as clock,
+  noObservers,
   systemRandom as random,
   silentLogger,
   systemClock,
@@ -72,7 +73,7 @@ test('renewal is checked every hour, and soon after the time is confirmed', asyn
   };
   const opened = new AsyncDisposableStack();
   onTestFinished(() => opened.disposeAsync());
-  keepRenewed(tls, { renew, log: silentLogger, clock: virtual }, opened);
+  keepRenewed(tls, { renew, log: silentLogger, observers: noObservers, clock: virtual }, opened);
   await virtual.advance(600_000);
   expect(renewals).toBe(1);
   isConfirmed = true;

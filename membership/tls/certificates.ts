@@ -14,6 +14,7 @@ import {
   memoizeWeakly,
   type ProcessContext,
   repeatPoll,
+  type WorkObservers,
 } from '#common';
 import {
   type CertificateAndKey,
@@ -131,8 +132,14 @@ export function keepRenewed(
   {
     renew,
     log,
+    observers,
     clock,
-  }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock: Clock },
+  }: {
+    renew(): Promise<TlsIdentity>;
+    readonly log: Logger;
+    readonly observers: WorkObservers;
+    readonly clock: Clock;
+  },
   opened: AsyncDisposableStack,
 ): TlsIdentity {
   const lock = new Gate({ name: 'certificate renewal', inFlightMax: 1, waitingMax: 1_000 });
@@ -149,7 +156,7 @@ export function keepRenewed(
     checked = now;
   };
   const work = { name: 'certificate renewal', everyMs: pollEveryMs, run: runIfDue };
-  repeatPoll({ clock, log, ...work }, opened);
+  repeatPoll({ clock, log, observers, ...work }, opened);
   return tls;
 }
 

@@ -15,6 +15,7 @@ import {
   messageOf,
   type Random,
   systemFiles,
+  type WorkObservers,
 } from '#common';
 import {
   type CertificateAndKey,
@@ -34,6 +35,7 @@ export interface NodeCertificateParts {
   readonly name: string;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   controllers(): readonly ClusterPort[];
 }
 
@@ -66,7 +68,7 @@ export function openNodeCertificate(
   opened: AsyncDisposableStack,
   tls = readNodeCertificate(parts),
 ): TlsIdentity {
-  const { secrets, name, log, clock } = parts;
+  const { secrets, name, log, observers, clock } = parts;
   const renew = async () => {
     const stored = readNodeCertificate(parts);
     // During a rotation of the CA, the controller sends the certificates.
@@ -79,7 +81,7 @@ export function openNodeCertificate(
     log.info({ until: new X509Certificate(certificate).validTo }, 'renewed the certificate');
     return readNodeCertificate(parts);
   };
-  return keepRenewed(tls, { renew, log, clock }, opened);
+  return keepRenewed(tls, { renew, log, observers, clock }, opened);
 }
 
 /** The cluster port's response to a renewal request. */

@@ -5,7 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
-import { ServerTls, silentLogger, systemClock, systemRandom, VirtualClock } from '#common';
+import {
+  noObservers,
+  ServerTls,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createCa, issueCertificate } from '#wire';
 import { ownCertificate } from './own-certificate.ts';
@@ -98,7 +105,7 @@ test('a renewed certificate is in use within a minute, and a half-written one ne
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const [clock, opened] = [new VirtualClock(), new AsyncDisposableStack()];
   const load = async () => ownCertificate(...files);
-  followCertificate({ tls, load, clock, log: silentLogger }, opened);
+  followCertificate({ tls, load, clock, log: silentLogger, observers: noObservers }, opened);
 
   file('in-use.pem', renewed.certificate);
   await clock.advance(60_000);

@@ -16,6 +16,7 @@ import {
   ServerTls,
   type Timer,
   unlessLate,
+  type WorkObservers,
 } from '#common';
 import { type ApiSettings, publicNamesOf } from '#core/api/settings';
 import { type CertificateAndKey, issueCertificate } from '#wire';
@@ -70,7 +71,10 @@ export async function openPublicTls(
   const load = (): Promise<PublicTls> => publicTls(parts, context);
   const { key, certificate, authority } = await load();
   const tls = new ServerTls({ key, cert: certificate });
-  followCertificate({ tls, load, clock: context.clock, log: context.log }, opened);
+  followCertificate(
+    { tls, load, clock: context.clock, log: context.log, observers: context.observers },
+    opened,
+  );
   const remedy = 'Put a renewed certificate in api.certificateFile';
   const refresh = async () => {
     const loaded = await load();
@@ -94,7 +98,7 @@ async function openAcme(
   opened: AsyncDisposableStack,
 ): Promise<ListenersTls> {
   const { AcmeCertificate } = await import('./acme-certificate.ts');
-  const common = { clock: context.clock, log: context.log };
+  const common = { clock: context.clock, log: context.log, observers: context.observers };
   const acme = new AcmeCertificate({
     ...parts,
     ...common,
@@ -132,13 +136,14 @@ export interface CertificateWatch {
   readonly load: () => Promise<PublicTls>;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 /**
  * Switches to each new certificate. An invalid certificate leaves the previous certificate in use.
  */
 export function followCertificate(
-  { tls, load, clock, log }: CertificateWatch,
+  { tls, load, clock, log, observers }: CertificateWatch,
   opened: AsyncDisposableStack,
 ): void {
   let timer: Timer;
@@ -156,9 +161,9 @@ export function followCertificate(
         log.info('loaded a new TLS certificate for the public APIs');
       }
       lastLogged = '';
-      reportSuccess(log, work);
+      reportSuccess(observers, work);
     } catch (error) {
-      reportFailure(log, work, error);
+      reportFailure(observers, work, error);
       // A renewal may be half-way: its two files are not written at once.
       const why = messageOf(error);
       if (why !== lastLogged)

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { createMetrics, seededRandom, silentLogger, VirtualClock } from '#common';
+import { createMetrics, noObservers, seededRandom, silentLogger, VirtualClock } from '#common';
 import { decodeCheckedJson, encodeCheckedJson } from '#common/documents/checked-json';
 import { emptyLineage, type Lineage } from '#common/time/lineage';
 import { NodeWitness, witnessNode } from '../nodes/node-witness.ts';
@@ -48,6 +48,7 @@ class Machine {
     const guard: RollbackGuard = new RollbackGuard({
       clock: this.clock,
       log: silentLogger,
+      observers: noObservers,
       random,
       waitMs,
       expectsWitnesses,

@@ -26,6 +26,7 @@ import {
   reportSuccess,
   type Timer,
   unlessLate,
+  type WorkObservers,
 } from '#common';
 import { headOf, type Position } from '#common/time/lineage';
 import type { TrackedDevice } from '#storage-node';
@@ -44,6 +45,7 @@ export interface GuardParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly store: GuardStore;
   /** Everything stays closed until `follow` names the witnesses. */
   readonly expectsWitnesses: boolean;
@@ -122,15 +124,15 @@ export class RollbackGuard {
   private isClosed = false;
 
   constructor(parts: GuardParts) {
-    const { clock, log, store } = parts;
+    const { clock, observers, store } = parts;
     this.parts = parts;
     this.state = store.state;
     this.ledger = new PositionLedger(store.state.ledger);
     this.advancing = new PacedTask(clock, () => this.advance());
     this.remembering = new PacedTask(clock, async () => {
       await this.save({}).then(
-        () => reportSuccess(log, ledgerWork),
-        (error: unknown) => reportFailure(log, ledgerWork, error),
+        () => reportSuccess(observers, ledgerWork),
+        (error: unknown) => reportFailure(observers, ledgerWork, error),
       );
       return ledgerEveryMs;
     });

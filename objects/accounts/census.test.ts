@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -20,6 +21,7 @@ test('counts by kind, project and bucket, and keeps its result through an outage
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
@@ -62,6 +64,7 @@ test('a count that had to wait is not reused for a multiple of that wait', async
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });
@@ -87,6 +90,7 @@ test('the codes of buckets are current while a count runs, and outlast an outage
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     deviceCount: () => 3,
   };

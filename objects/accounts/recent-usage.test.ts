@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   defaultsOf,
   memoryThreads,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -30,6 +31,7 @@ async function largeAccount() {
       settings,
       workers,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     });
   const shared = sharedByWorkers('a1', 1_024);

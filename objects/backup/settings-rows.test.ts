@@ -1,7 +1,14 @@
 import * as fs from 'node:fs';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -17,6 +24,7 @@ function start() {
     clock: systemClock,
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const settings = { ...defaultsOf(objectSettings), containerCacheMs: 0 };

@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   Failure,
   isFailure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -40,6 +41,7 @@ async function start(own: Partial<typeof settings> = {}) {
       blobs: cluster.blobs,
       clock,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     },
     ...{ settings: { ...settings, ...own }, random: seededRandom(2), soleCoordinator: true },

@@ -7,6 +7,7 @@ import {
   defaultsOf,
   Failure,
   MemoryDisk,
+  noObservers,
   replaceWhole,
   seededRandom,
   silentLogger,
@@ -40,6 +41,7 @@ function parts(blobDeletesMax = 1000) {
     settings: { ...settings, blobDeletesMax },
     deletions: { disk, path },
     memoryBudget: unlimitedMemory,
+    observers: noObservers,
   };
   return { tables, blobs, clock, random, log: silentLogger, lossEpoch: () => 1, ...own };
 }
@@ -52,6 +54,7 @@ const queueOf = (
     ...parts(blobDeletesMax),
     sole: { isActive: false },
     workers,
+    observers: noObservers,
   });
 const worker = (self: number, processId: string) => ({ threads: { self }, processId });
 
@@ -72,6 +75,7 @@ async function withObjects() {
     ...parts(),
     soleCoordinator: true,
     memoryBudget: unlimitedMemory,
+    observers: noObservers,
   });
   const { container } = await service.containers.create({ account: 'a', name: 'box' });
   const ref = { container, name: 'k' };
@@ -96,6 +100,7 @@ test.each(['a stop', 'kill -9', 'a power loss'])(
       ...parts(),
       soleCoordinator: true,
       memoryBudget: unlimitedMemory,
+      observers: noObservers,
     });
     await clock.advance(2000);
     await next.close();
@@ -241,6 +246,7 @@ test('unwritten entries are limited, and their retries end with a stop', async (
     folder: { disk, path },
     clock,
     log: silentLogger,
+    observers: noObservers,
     worker: 0,
   };
   const idle = { recoveryDelayMs: () => 0, handle: async () => {}, onBacklog: () => {} };
@@ -293,6 +299,7 @@ test("an entry in which release 0.5.0 queued a part copy's source deletes nothin
     folder: { disk, path },
     clock,
     log: silentLogger,
+    observers: noObservers,
     worker: 0,
   };
   const idle = { recoveryDelayMs: () => 1e9, handle: async () => {}, onBacklog: () => {} };

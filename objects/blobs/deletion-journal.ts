@@ -20,6 +20,7 @@ import {
   reportFailure,
   reportSuccess,
   type Timer,
+  type WorkObservers,
 } from '#common';
 import { readLineFile, type WorkFolder } from '#common/work/line-file';
 import { DeletionFile } from './deletion-file.ts';
@@ -28,6 +29,7 @@ export interface JournalParts {
   readonly folder: WorkFolder;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly worker: number;
   /** Hex digits that differ with every start of a worker. The first digits identify the process. */
   readonly startId: string;
@@ -186,7 +188,7 @@ export class DeletionJournal {
 
   private onSynced(file: DeletionFile): void {
     this.release(file);
-    if (!this.isFailing) reportSuccess(this.parts.log, work);
+    if (!this.isFailing) reportSuccess(this.parts.observers, work);
   }
 
   private release(file: DeletionFile): void {
@@ -269,6 +271,6 @@ export class DeletionJournal {
   private report(err: unknown, message: string): void {
     if (!isFailure(err)) throw err;
     this.parts.log.warn({ err }, message);
-    reportFailure(this.parts.log, work, err);
+    reportFailure(this.parts.observers, work, err);
   }
 }

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -21,6 +22,7 @@ test('a body that would fit into the queued blobs is told to retry', async () =>
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });

@@ -17,6 +17,7 @@ import {
   randomHex,
   sumOf,
   trackJob,
+  type WorkObservers,
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import type { Blobs, RowRef, StoredRow, Tables } from '#quorum';
@@ -55,6 +56,7 @@ export interface DeletionQueueOptions {
   readonly blobs: Blobs;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly settings: Pick<ObjectSettings, 'blobDeleteDelayMs' | 'blobDeletesMax'>;
   readonly sole: Pick<SoleCoordinator, 'isActive'>;
   /** Active if no other process uses these rows, so `holds` is complete. Defaults to `sole`. */
@@ -102,7 +104,7 @@ export class DeletionQueue {
     this.options = options;
     this.held = options.holds ?? localHolds();
     this.shares = new BlobShares(options.tables);
-    this.job = trackJob(options.log, { name: 'deletion queue' });
+    this.job = trackJob(options.observers, { name: 'deletion queue' });
     const delayMs = options.settings.blobDeleteDelayMs;
     this.late = this.openQueue(delayMs);
     this.soon = this.openQueue(Math.min(delayMs, soonMsMax));
@@ -192,12 +194,13 @@ export class DeletionQueue {
   }
 
   private openJournal(): DeletionJournal | undefined {
-    const { deletions: folder, random, clock, log, workers } = this.options;
+    const { deletions: folder, random, clock, log, observers, workers } = this.options;
     if (folder === undefined || random === undefined) return undefined;
     return new DeletionJournal({
       folder,
       clock,
       log,
+      observers,
       worker: workers?.threads.self ?? 0,
       startId: (workers?.processId.slice(0, processDigits) ?? '')
         .concat(randomHex(random, 8))

@@ -1,9 +1,9 @@
 /** What the deletion queue checks before it deletes, on rows that are written by hand. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
-  createLogger,
   Failure,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -42,6 +42,7 @@ function start(options: Partial<DeletionQueueOptions> = {}) {
     clock,
     settings,
     log: silentLogger,
+    observers: noObservers,
     sole: { isActive: true },
     // That of the blobs in these tests, which name none.
     lossEpoch: () => 0,
@@ -226,13 +227,12 @@ test('only blobs that will certainly be freed make a full device a passing fault
 
 test('the progress starts over whenever the queue has been empty', async () => {
   const health = new WorkHealth(new VirtualClock());
-  const log = createLogger({ level: 'silent', work: health });
   const report = vi.fn();
   vi.spyOn(health.jobs, 'track').mockReturnValue({
     report,
     close: () => undefined,
   });
-  const { queue, deletedIn } = start({ log });
+  const { queue, deletedIn } = start({ observers: { work: health } });
   for (const delays of [[{ own: true }, {}], [{}]]) {
     for (const origin of delays) queue.add(ref, blobsOf(1), origin);
     await deletedIn(2 * delayMs);

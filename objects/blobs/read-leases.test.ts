@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -35,6 +36,7 @@ async function twoProcesses() {
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings,
   };

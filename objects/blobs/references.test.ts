@@ -6,6 +6,7 @@
 import { expect, test } from 'vitest';
 import {
   defaultsOf,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -83,6 +84,7 @@ class Story {
       clock: new VirtualClock(),
       random: this.random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     });
   }

@@ -1,6 +1,13 @@
 /** Shared blobs live exactly as long as a reference, and a crash can only leak one. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { patterned, readAll } from '../object-service.contract.ts';
@@ -33,6 +40,7 @@ beforeEach(async () => {
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     soleCoordinator: true,
   });

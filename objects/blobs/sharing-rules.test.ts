@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -46,6 +47,7 @@ async function start() {
     clock,
     settings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     random: seededRandom(2),
   };

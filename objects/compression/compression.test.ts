@@ -6,6 +6,7 @@ import {
   createMetrics,
   defaultsOf,
   giveBack,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -53,6 +54,7 @@ async function start({ compression = true, allRead = true, system = {} } = {}) {
     clock: systemClock,
     random: seededRandom(4),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createCluster({

@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -19,6 +20,7 @@ async function start() {
   const get = vi.spyOn(tables, 'get');
   const rest = {
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     random: seededRandom(2),
     settings: defaultsOf(objectSettings),

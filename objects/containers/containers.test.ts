@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -11,6 +18,7 @@ test("an uncached container's row is read once, whether it is opened or resolved
       tables: cluster.tables,
       blobs: cluster.blobs,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       soleCoordinator: true,
       clock: new VirtualClock(),

@@ -5,6 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import {
   defaultsOf,
   type Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -34,6 +35,7 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
     blobs: cluster.blobs,
     clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     soleCoordinator,
     random: seededRandom(seed),

@@ -1,6 +1,13 @@
 /** Only its owner deletes a pin: no job, rule or request rewrites or deletes it. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { patterned } from '../object-service.contract.ts';
@@ -20,6 +27,7 @@ async function start() {
     ...{
       settings: defaultsOf(objectSettings),
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       deviceCount: () => 3,
     },

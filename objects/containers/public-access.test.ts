@@ -1,6 +1,13 @@
 /** Which buckets vouch that none of their objects has a public ACL. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createLogger, defaultsOf, seededRandom, systemClock, unlimitedMemory } from '#common';
+import {
+  createLogger,
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -17,6 +24,7 @@ test('a bucket that is created beside members of an older release does not', asy
       clock,
       random,
       log: createLogger({ level: 'error' }),
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     },
     settings: defaultsOf(objectSettings),

@@ -1,6 +1,6 @@
 /** Writes that take longer than the lease of their container, which does not change. */
 import { expect, test } from 'vitest';
-import { defaultsOf, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { createObjectService } from '../create-service.ts';
 import { objectTable } from '../rows/tables.ts';
@@ -17,6 +17,7 @@ async function slowPut(isSlow: (table: string) => boolean) {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });

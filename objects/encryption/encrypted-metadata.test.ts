@@ -1,7 +1,14 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectService } from '../object-store.ts';
@@ -57,6 +64,7 @@ function openOn(cluster: MemoryCluster, seed: number): ObjectService {
     clock: systemClock,
     random: seededRandom(seed),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const settings = defaultsOf(objectSettings);

@@ -1,7 +1,14 @@
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { chunked, md5Of, patterned, readAll } from '../object-service.contract.ts';
@@ -19,6 +26,7 @@ function open(seed: number, by = secret): ObjectService {
     clock: systemClock,
     random: seededRandom(seed),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     secret: by,
     settings: {

@@ -5,7 +5,7 @@
 
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
-import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, Failure, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
 import type { PutObject } from '../object-service.ts';
@@ -29,6 +29,7 @@ async function open(options: Partial<ObjectServiceOptions> = {}, devices = 3) {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings,
       ...more,

@@ -3,6 +3,7 @@ import {
   defaultsOf,
   isFailure,
   memoryThreads,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -36,6 +37,7 @@ async function project(quotas: Record<string, string>, buckets = 1) {
         settings,
         workers,
         log: silentLogger,
+        observers: noObservers,
         memoryBudget: unlimitedMemory,
       }),
     );

@@ -37,7 +37,12 @@ export class Conversions {
     this.context = context;
     this.containers = containers;
     this.work = new BucketWalker(
-      { objects: { containers }, clock: context.clock, log: context.log },
+      {
+        objects: { containers },
+        clock: context.clock,
+        log: context.log,
+        observers: context.observers,
+      },
       {
         name: 'erasure coding',
         everyMs: 60_000,

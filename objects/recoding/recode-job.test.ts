@@ -6,6 +6,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -54,6 +55,7 @@ async function start(system = {}) {
     clock,
     random: seededRandom(4),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createCluster({

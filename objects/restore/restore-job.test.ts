@@ -7,6 +7,7 @@ import {
   defaultsOf,
   Failure,
   inParallel,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -51,6 +52,7 @@ async function start(system = withVersioning({}, 'enabled'), devices: Devices = 
     clock: systemClock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings, devices, soleCoordinator: true });

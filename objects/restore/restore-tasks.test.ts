@@ -1,5 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -13,6 +20,7 @@ async function started() {
     clock: new VirtualClock(),
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const settings = defaultsOf(objectSettings);

@@ -98,7 +98,12 @@ export class Restores {
   work(parts: RestoreParts): BucketWalker<RestoreTask> {
     const { context } = this;
     this.walker = new BucketWalker<RestoreTask>(
-      { objects: parts.objects, clock: context.clock, log: context.log },
+      {
+        objects: parts.objects,
+        clock: context.clock,
+        log: context.log,
+        observers: context.observers,
+      },
       {
         name: 'bucket restore',
         everyMs: 5_000,

@@ -1,7 +1,7 @@
 /** A failed write that stays on one replica of an old shard, on the real cluster client. */
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, Failure, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { withCode } from '#common/testing/failures';
 import type { RowKey } from '#wire';
 import { TestReplicas } from '../../quorum/testing/world.ts';
@@ -18,6 +18,7 @@ async function open({ soleCoordinator = false } = {}) {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
   };

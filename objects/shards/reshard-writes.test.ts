@@ -1,7 +1,7 @@
 /** Writes of other workers and members during resharding, on the real cluster client. */
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
-import { defaultsOf, memoryThreads, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, memoryThreads, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { sharedByWorkers } from '../containers/shared-by-workers.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
@@ -15,7 +15,14 @@ const body = Buffer.from('new');
 function serviceOf(world: TestReplicas, more: Partial<ObjectServiceOptions> = {}): ObjectService {
   const { clock, random } = world;
   const settings = defaultsOf(objectSettings);
-  const parts = { clock, random, log: silentLogger, memoryBudget: unlimitedMemory, settings };
+  const parts = {
+    clock,
+    random,
+    log: silentLogger,
+    observers: noObservers,
+    memoryBudget: unlimitedMemory,
+    settings,
+  };
   return createObjectService({ ...world.cluster(), ...parts, ...more });
 }
 

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   defaultsOf,
   memoryThreads,
+  noObservers,
   seededRandom,
   silentLogger,
   type ThreadCalls,
@@ -35,6 +36,7 @@ async function machine(slices: number, settings = {}) {
       },
       clock,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       random: seededRandom(seed),
       workers,

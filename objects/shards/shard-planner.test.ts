@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -22,6 +23,7 @@ function open() {
       ...cluster,
       clock,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       // Every write triggers a count of its container.
       random: { ...seededRandom(1), below: () => 0 },

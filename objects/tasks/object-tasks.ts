@@ -102,9 +102,9 @@ export class ObjectTasks {
   }
 
   work(objects: WalkerParts['objects'], runPage: RunPage): BucketWalker<ObjectTask> {
-    const { clock, log } = this.context;
+    const { clock, log, observers } = this.context;
     this.walker = new BucketWalker<ObjectTask>(
-      { objects, clock, log },
+      { objects, clock, log, observers },
       {
         name: 'object tasks',
         everyMs: 5_000,

@@ -1,6 +1,13 @@
 /** The order in which tasks get their pages. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createLogger, defaultsOf, seededRandom, unlimitedMemory, VirtualClock } from '#common';
+import {
+  createLogger,
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -19,6 +26,7 @@ async function startTasks(accounts: readonly string[], runPage: (clock: VirtualC
     clock,
     random,
     log,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings,
   });

@@ -3,6 +3,7 @@ import { onTestFinished, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -33,6 +34,7 @@ export function hookedService({ soleCoordinator = false } = {}) {
       random,
       soleCoordinator,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     },
     tables: { ...cluster.tables, update },

@@ -4,6 +4,7 @@ import {
   defaultsOf,
   Failure,
   memoryThreads,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -22,6 +23,7 @@ test('another worker repeats a failed completion at once, and another process wa
     blobs,
     clock: new VirtualClock(),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const start = (seed: number, tables: Tables, workers?: ObjectWorkers) => {
@@ -60,6 +62,7 @@ test('completing an upload that has ended reads no versions from before its star
     random,
     settings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const { containers, objects, uploads } = createObjectService({ ...cluster, ...parts });

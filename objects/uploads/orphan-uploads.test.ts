@@ -2,7 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
@@ -26,6 +33,7 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
     blobs: cluster.blobs,
     clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     soleCoordinator,
     random: seededRandom(seed),

@@ -1,6 +1,13 @@
 /** An upload expires by the age of its newest part. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -16,6 +23,7 @@ test('only uploads without a recent part are aborted, and their blobs deleted', 
     clock,
     random: seededRandom(2),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings: defaultsOf(objectSettings) });

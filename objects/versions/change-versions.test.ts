@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -39,6 +40,7 @@ async function start(older: ObjectFields = {}, newer: ObjectFields = {}) {
     random,
     settings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const [service, rival] = [createObjectService(parts), createObjectService(parts)];

@@ -1,7 +1,7 @@
 /** Object Lock holds for every caller of the object service. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, noObservers, seededRandom, silentLogger, unlimitedMemory } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
 import { createObjectService } from '../create-service.ts';
 import { isDynamic, manifestField } from '../large-objects.ts';
@@ -26,6 +26,7 @@ async function lockedVersion() {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings: defaultsOf(objectSettings),
     },

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -30,6 +31,7 @@ async function start(versioning: 'enabled' | 'suspended') {
     random,
     settings,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   });
   onTestFinished(service.close);

@@ -1,6 +1,13 @@
 /** `currentAt` against a record of what a GET would have returned. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '../create-service.ts';
 import { decodeObjectRow } from '../rows/object-row.ts';
 import { objectValue } from '../rows/object-value.ts';
@@ -22,6 +29,7 @@ async function start(seed = 1, system = withVersioning({}, 'enabled')) {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...parts, settings, soleCoordinator: true });

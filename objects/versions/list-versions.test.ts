@@ -1,7 +1,7 @@
 /** Listings of versions over real tombstones. */
 // @slow
 import { expect, test } from 'vitest';
-import { defaultsOf, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import type { ListVersions } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
@@ -16,6 +16,7 @@ async function open() {
     clock: world.clock,
     random: world.random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
     soleCoordinator: true,

@@ -2,7 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { describe, expect, test, vi } from 'vitest';
-import { defaultsOf, Failure, isFailure, silentLogger, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  Failure,
+  isFailure,
+  noObservers,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import type { Tables } from '#quorum';
 import { purgeFenceScope } from '#wire';
@@ -24,6 +31,7 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
       clock: world.clock,
       random: world.random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings: defaultsOf(objectSettings),
       soleCoordinator: true,

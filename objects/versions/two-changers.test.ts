@@ -10,6 +10,7 @@ import {
   defaultsOf,
   Failure,
   isFailure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -45,6 +46,7 @@ class World {
       clock: this.clock,
       random: seededRandom(seed),
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings: defaultsOf(objectSettings),
     });

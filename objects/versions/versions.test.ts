@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   defaultsOf,
   type Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -29,6 +30,7 @@ beforeEach(async () => {
     clock: systemClock,
     random: seededRandom(4),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10, containerCacheMs: 0 },
   });
@@ -288,6 +290,7 @@ test('after concurrent puts, exactly the acknowledged versions are listed, newes
     clock: systemClock,
     random: seededRandom(9),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
   });
@@ -314,6 +317,7 @@ test('concurrent completions of an upload create one version, which keeps its da
     clock: systemClock,
     random: seededRandom(11),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
   });

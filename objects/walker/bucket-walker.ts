@@ -19,6 +19,7 @@ import {
   startJob,
   unlessLate,
   type WakeableJob,
+  type WorkObservers,
 } from '#common';
 import type { ContainerName } from '../containers/container-name.ts';
 import type { Container, ContainerService } from '../containers/container-service.ts';
@@ -72,6 +73,7 @@ export interface WalkerParts {
   readonly objects: { readonly containers: Pick<ContainerService, 'open' | 'forget'> };
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 export type WalkerPace = Pick<JobOptions, 'restRatio' | 'isPaused' | 'isPoll'>;
@@ -127,10 +129,10 @@ export class BucketWalker<Position> implements BackgroundWork {
   }
 
   start(pace: WalkerPace): Pick<WakeableJob, 'stop'> {
-    const { clock, log } = this.parts;
+    const { clock, log, observers } = this.parts;
     const { everyMs } = this.bucketJob;
     const idleMs = () => (this.failed().length > 0 ? Math.min(everyMs, retryMs) : everyMs);
-    this.running = startJob(this, { ...pace, clock, log, idleMs });
+    this.running = startJob(this, { ...pace, clock, log, observers, idleMs });
     return this.running;
   }
 

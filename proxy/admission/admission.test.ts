@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -27,6 +28,7 @@ async function createWorld(busyShare = 1) {
   const shared = {
     clock,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     random: seededRandom(1),
   };

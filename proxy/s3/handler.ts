@@ -8,7 +8,7 @@
  */
 
 import { hash } from 'node:crypto';
-import { type Clock, type Logger, type Metrics, type Random, randomHex } from '#common';
+import { type Clock, type ProcessContext, randomHex } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import type { BodySource, ObjectService } from '#objects';
 import type { AccessRules } from '../access/caller.ts';
@@ -76,18 +76,15 @@ import { claimedKeyOf } from './sigv4/find-key.ts';
 import { SigningKeys } from './sigv4/signing-key.ts';
 import { refuseUnsupported } from './unsupported.ts';
 
-export interface S3Options {
+export interface S3Options
+  extends Pick<ProcessContext, 'clock' | 'random' | 'log' | 'observers' | 'metrics'> {
   readonly objects: ObjectService;
   readonly authenticator: Pick<
     Authenticator,
     's3Secret' | 'findOwner' | 'hasUser' | 'isProjectOpen'
   > &
     Partial<Pick<Authenticator, 'validateToken' | 'openId' | 'names' | 'findUser'>>;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly settings: S3Settings;
-  readonly log: Logger;
-  readonly metrics: Metrics;
   /** If absent, notification configurations are rejected. */
   readonly notifier?: Notifier;
   readonly targetAdmin?: TargetAdmin | undefined;
@@ -153,7 +150,9 @@ export function createS3Handler(options: S3Options): Handler {
   const count = countOperations(options.metrics);
   const health = createHealthProbe(objects, clock);
   const websites = [...settings.websiteDomains, localDomains.s3];
-  const sites = options.sites ?? new SiteOrigins('s3', { objects, clock, log: options.log });
+  const sites =
+    options.sites ??
+    new SiteOrigins('s3', { objects, clock, log: options.log, observers: options.observers });
   const siteParts = { objects, sites, domains: settings.websiteDomains };
   // Identifies this process in its responses.
   const hostId = random.bytes(24).toString('base64');

@@ -7,6 +7,7 @@ import {
   type Logger,
   type Net,
   repeat,
+  type WorkObservers,
 } from '#common';
 import type { ObjectService } from '#objects';
 import type { Exchange } from '../exchange.ts';
@@ -22,6 +23,7 @@ export interface SiteOriginParts {
   readonly net?: Net | undefined;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 /** A member that missed the announcement of a slot opens its port after this time. */
@@ -85,7 +87,7 @@ export class SiteOrigins {
   start(port: number, isMainThread: boolean): void {
     // A worker binds nothing, and so reports no port.
     this.address = { ...this.address, port: this.address.port || port };
-    const { objects, firstSitePort, clock, log } = this.parts;
+    const { objects, firstSitePort, clock, log, observers } = this.parts;
     if (firstSitePort === undefined) return;
     this.isListening = isMainThread;
     objects.invalidations.follow(async ({ siteSlot }) => {
@@ -94,7 +96,15 @@ export class SiteOrigins {
       await this.listenAt(siteSlot);
     });
     const run = () => this.listenAtAll();
-    const job = { name: 'website ports', everyMs: refreshMs, isPoll: true, run, clock, log };
+    const job = {
+      name: 'website ports',
+      everyMs: refreshMs,
+      isPoll: true,
+      run,
+      clock,
+      log,
+      observers,
+    };
     if (isMainThread) repeat(job, this.opened);
   }
 

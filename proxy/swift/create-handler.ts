@@ -40,6 +40,7 @@ export type SwiftHandlerOptions = Pick<
   | 'authenticator'
   | 'clock'
   | 'log'
+  | 'observers'
   | 'settings'
   | 'swift'
   | 'threads'

@@ -1,5 +1,5 @@
 /** The request type and dependencies of Swift operations. */
-import type { Clock, Logger, ThreadCalls } from '#common';
+import type { Clock, Logger, ThreadCalls, WorkObservers } from '#common';
 import type { AuditSink } from '#common/audit/audit-record';
 import type {
   Container,
@@ -30,6 +30,7 @@ export interface SwiftServices {
   readonly authenticator: Authenticator;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly settings: ProxySettings;
   readonly swift: SwiftSettings;
   readonly rules: AccessRules;

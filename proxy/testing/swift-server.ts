@@ -1,6 +1,13 @@
 /** A Swift test server over an in-memory cluster, with two projects. */
 
-import { createMetrics, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  createMetrics,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import { createObjectService, type ObjectService } from '#objects';
 import { feedReplication } from '#replicator/feed/lazy-replication';
@@ -86,6 +93,7 @@ export async function startSwiftServer(
     clock,
     random: seededRandom(8),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings,
   };

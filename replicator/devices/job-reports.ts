@@ -1,5 +1,11 @@
 /** Lists repair, refills and rebalancing among the background jobs of `pileus status`. */
-import { type JobTracker, type Logger, type RoundProgress, trackJob } from '#common';
+import {
+  type JobTracker,
+  type Logger,
+  type RoundProgress,
+  trackJob,
+  type WorkObservers,
+} from '#common';
 import type { Moves } from './jobs/moves.ts';
 import type { Passes } from './jobs/passes.ts';
 import type { Rebuild } from './jobs/rebuild.ts';
@@ -8,6 +14,7 @@ import type { Layout } from './layout.ts';
 
 export interface JobReportsParts {
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly layout: Layout;
   readonly repair: Repair;
   readonly rebuild: Rebuild;
@@ -44,7 +51,7 @@ export class JobReports {
     this.trackers = new Map();
     for (const { name, subject, progress } of jobs) {
       const key = `${name} ${subject}`;
-      const tracker = known.get(key) ?? trackJob(this.parts.log, { name, subject });
+      const tracker = known.get(key) ?? trackJob(this.parts.observers, { name, subject });
       this.trackers.set(key, tracker);
       tracker.report(progress);
     }

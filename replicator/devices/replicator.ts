@@ -14,6 +14,7 @@ import {
   noteActivity,
   type RunningJob,
   startJob,
+  type WorkObservers,
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import type { Code, MovingRows, Referrers, RowSweep } from '#quorum';
@@ -56,6 +57,7 @@ export interface ReplicatorParts {
   readonly clock: Clock;
   readonly settings: ReplicatorSettings;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly memoryBudget: MemoryBudget;
   readonly metrics: Metrics;
   /** The blob references of every table. Without it, no garbage is collected. */
@@ -147,6 +149,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const { clock, settings, cursors, isPaused, clientCalls } = parts;
   const { callTimeoutMs: timeoutMs, copyBytesPerSecond: bytesPerSecond } = settings;
   const log = parts.log.child({ room: 'replicator' });
+  const { observers } = parts;
   const layout = new Layout({ ...parts, timeoutMs });
   const tally = new RepairCounters();
   const irreparable = new IrreparableList(settings.irreparableMax);
@@ -162,6 +165,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     cursors,
     settings,
     log,
+    observers,
     memoryBudget: parts.memoryBudget,
   };
   const slots = copySlots(settings.copiesInFlightMax);
@@ -193,7 +197,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     onRefill: () => rebuild.passes.hurry(),
     onRefilled: () => rebuild.noteRefill(),
   });
-  const jobs = new JobReports({ log, layout, repair, rebuild, moves });
+  const jobs = new JobReports({ log, observers, layout, repair, rebuild, moves });
   const heal = new Heal({
     ...common,
     covered,
@@ -281,7 +285,15 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
         return duty.lastError;
       },
     };
-    return startJob(work, { clock, log, restRatio: 0, idleMs, isPoll: true, ...options });
+    return startJob(work, {
+      clock,
+      log,
+      observers,
+      restRatio: 0,
+      idleMs,
+      isPoll: true,
+      ...options,
+    });
   };
   let nextHealMs = 0;
   const healWhenDue: BackgroundWork['step'] = (signal) => {
@@ -355,7 +367,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     follow: async (ring, devices, map) => {
       const adopted = layout.adopt(ring, devices, map?.epoch);
       for (const one of passes) one.hurry();
-      noteActivity(log);
+      noteActivity(observers);
       await Promise.all([adopted, scrubs.follow(covered())]);
     },
     holds: (device) => holdsAnything(layout, device),

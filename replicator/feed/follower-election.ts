@@ -84,7 +84,7 @@ export class FollowerElection {
 
   /** Returns when another process has the lease, and fails when it cannot be renewed. */
   private keepLease(follower: Follower, { pollMs, signal }: FollowerOptions): Promise<void> {
-    const { log } = this.context;
+    const { log, observers } = this.context;
     const onFailure = (error: unknown) =>
       log.info({ reason: messageOf(error) }, 'the change feed checkpoint will be retried');
     const limits = { everyMs: pollMs * checkpointPolls, failingMsMax: pollMs * leasePolls };
@@ -92,7 +92,7 @@ export class FollowerElection {
       const checkpoint = follower.checkpoint();
       if (!(await this.lease.renew(checkpoint))) return false;
       follower.stored(checkpoint);
-      reportSuccess(log, { name: 'change feed' });
+      reportSuccess(observers, { name: 'change feed' });
       return true;
     });
   }

@@ -1,6 +1,6 @@
 import './follower-election.ts';
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, Failure, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { createObjectService, type FeedDestination } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { TestReplicas } from '../../quorum/testing/world.ts';
@@ -19,6 +19,7 @@ function setUp() {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings: defaultsOf(objectSettings),
     };

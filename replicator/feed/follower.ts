@@ -147,16 +147,16 @@ export class Follower {
     run: () => Promise<void>,
     signal = this.options.signal,
   ): Promise<boolean> {
-    const { log } = this.context;
+    const { log, observers } = this.context;
     const work = { name: 'change feed', subject };
     try {
       await run();
-      reportSuccess(log, work);
+      reportSuccess(observers, work);
       return true;
     } catch (error) {
       if (signal.aborted) return false;
       if (!isFailure(error)) log.error({ err: error, subject }, messageOf(error));
-      reportFailure(log, work, error);
+      reportFailure(observers, work, error);
       return false;
     }
   }

@@ -8,6 +8,7 @@ import {
   reportFailure,
   reportSuccess,
   type Work,
+  type WorkObservers,
 } from '#common';
 
 interface Failed {
@@ -26,7 +27,11 @@ const defaultRetryMsMax = 60_000;
 export const wholeJob = '\0';
 
 export class JobFailures {
-  private readonly parts: { readonly clock: Clock; readonly log: Logger };
+  private readonly parts: {
+    readonly clock: Clock;
+    readonly log: Logger;
+    readonly observers: WorkObservers;
+  };
   private readonly work: Work;
   private readonly firstDelayMs: number;
   private readonly names = new Map<string, Failed>();
@@ -61,11 +66,11 @@ export class JobFailures {
   succeeded(name: string): void {
     const hadFailed = this.names.delete(name) || this.isProbing;
     this.endProbing(name);
-    if (hadFailed && this.list().length === 0) reportSuccess(this.parts.log, this.work);
+    if (hadFailed && this.list().length === 0) reportSuccess(this.parts.observers, this.work);
   }
 
   failed(name: string, error: unknown, retryMsMax = defaultRetryMsMax): void {
-    const { clock, log } = this.parts;
+    const { clock, log, observers } = this.parts;
     const { retryAfterMs, isDeferred } = isFailure(error) ? error.facts : {};
     const reason = isFailure(error) ? error.sentence : messageOf(error);
     const isOfObject = retryAfterMs === undefined && !name.startsWith(wholeJob);
@@ -74,7 +79,7 @@ export class JobFailures {
     if (!isFailure(error)) log.error({ err: error, ...this.work }, 'replication failed');
     else if (text !== undefined && this.list().length === 0)
       log.warn({ ...this.work, reason: text }, 'replication failed; will retry');
-    if (text !== undefined) reportFailure(log, this.work, new Error(text));
+    if (text !== undefined) reportFailure(observers, this.work, new Error(text));
     if (retryAfterMs !== undefined) {
       const retryAtMs = clock.monotonicMs() + Number(retryAfterMs);
       this.pause = { text, retryAtMs: Math.max(retryAtMs, this.pause?.retryAtMs ?? 0) };
@@ -95,7 +100,7 @@ export class JobFailures {
     if (!this.isProbing && this.names.size === 0) return;
     this.names.clear();
     this.pause = undefined;
-    reportSuccess(this.parts.log, this.work);
+    reportSuccess(this.parts.observers, this.work);
   }
 
   private endProbing(name: string): void {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Failure, seededRandom, silentLogger, VirtualClock } from '#common';
+import { Failure, noObservers, seededRandom, silentLogger, VirtualClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { describeError } from '#common/threads/described-error';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
@@ -37,7 +37,15 @@ test.each([
     connect: async () => ({ fingerprint: 'P', isOpen: true, send, close: () => {} }),
     listen: async () => ({ close: () => {} }),
   };
-  const member = { ...parts, store, transport, release, member: 'm', log: silentLogger };
+  const member = {
+    ...parts,
+    store,
+    transport,
+    release,
+    member: 'm',
+    log: silentLogger,
+    observers: noObservers,
+  };
   const regions = new JoinedRegions({ ...member, witness: new Witness(member) });
   await clock.advance(500);
   regions.close();
@@ -54,7 +62,15 @@ test('a listener that has seen the lease expire learns of its renewal', async ()
     connect: () => Promise.reject(new Failure('unreachable', 'refused', 'Refused')),
     listen: async () => ({ close: () => {} }),
   };
-  const member = { ...parts, store, transport, release, member: 'm', log: silentLogger };
+  const member = {
+    ...parts,
+    store,
+    transport,
+    release,
+    member: 'm',
+    log: silentLogger,
+    observers: noObservers,
+  };
   const regions = new JoinedRegions({ ...member, witness: new Witness(member) });
   const seen: boolean[] = [];
   regions.follow(() => seen.push(regions.isSender()));
@@ -89,7 +105,15 @@ test.each([
     connect: async () => ({ fingerprint: 'P', isOpen: true, send, close: () => {} }),
     listen: async () => ({ close: () => {} }),
   };
-  const member = { ...parts, store, transport, release, member: 'm', log: silentLogger };
+  const member = {
+    ...parts,
+    store,
+    transport,
+    release,
+    member: 'm',
+    log: silentLogger,
+    observers: noObservers,
+  };
   const witness = new Witness(member);
   vi.spyOn(witness, 'check').mockResolvedValue();
   const regions = new JoinedRegions({ ...member, witness });

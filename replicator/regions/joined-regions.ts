@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { Value } from 'typebox/value';
-import { type Clock, Failure, isFailure, type Logger } from '#common';
+import { type Clock, Failure, isFailure, type Logger, type WorkObservers } from '#common';
 import type { Rows } from '#quorum';
 import {
   Directory,
@@ -40,6 +40,7 @@ export interface JoinedRegionsParts {
   readonly member: string;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 interface Heartbeat {
@@ -283,7 +284,7 @@ export class JoinedRegions implements Regions {
   }
 
   private openPeer({ id, name, fingerprint }: RegionEntry): Peer {
-    const { transport, store, clock, log } = this.parts;
+    const { transport, store, clock, log, observers } = this.parts;
     return new Peer({
       transport,
       region: name,
@@ -291,6 +292,7 @@ export class JoinedRegions implements Regions {
       own: store.own,
       clock,
       log,
+      observers,
       addresses: () => store.get(name).addresses,
       bytesPerSecond: () => store.limitOf(name),
       heartbeat: (connection) => this.sendHeartbeat({ id, name }, connection),

@@ -7,7 +7,7 @@
  *  4. starts the refills that are due, if it is the sender;
  *  5. publishes its API and dashboard URLs, if it is the sender or there are none.
  */
-import { type Address, type Logger, repeat, unlessLate } from '#common';
+import { type Address, type Logger, repeat, unlessLate, type WorkObservers } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { RegionHandlers } from './call-table.ts';
 import { type ControlPlanePeer, connectControlPlane } from './control-plane-relay.ts';
@@ -28,6 +28,7 @@ export interface LinkEndpointParts extends RegionStoreParts {
   readonly transport: Transport;
   readonly release: OwnRelease;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** Identifies this member as the holder of the sender's lease. */
   readonly member: string;
   readonly listenAddress: Address;
@@ -55,7 +56,7 @@ const refreshMs = 1_000;
 const firstHeartbeatMsMax = 2_000;
 
 export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEndpoint> {
-  const { clock, log } = parts;
+  const { clock, log, observers } = parts;
   const store = await RegionStore.open(parts);
   await advertise(store, parts.advertisedAddress);
   const witness = new Witness({ ...parts, store });
@@ -116,7 +117,7 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
   // A region that was rolled back should know it before it serves clients.
   await unlessLate(clock, firstHeartbeatMsMax, regions.firstHeartbeats());
   const job = new AsyncDisposableStack();
-  repeat({ name: 'region link', everyMs: refreshMs, clock, log, run }, job);
+  repeat({ name: 'region link', everyMs: refreshMs, clock, log, observers, run }, job);
   return {
     store,
     witness,

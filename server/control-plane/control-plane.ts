@@ -79,7 +79,7 @@ export async function openIdentity(
   opened: AsyncDisposableStack,
 ): Promise<OpenedIdentity> {
   const { folder, only, data, context } = parts;
-  const { settings, log } = context;
+  const { settings, log, observers } = context;
   const { endpoints, objects, tls } = data;
   const published = publishedEndpoints(endpoints, only);
   const first = parts.preparesMachine ? readFirstStart() : undefined;
@@ -125,7 +125,7 @@ export async function openIdentity(
       findCluster(folder)?.firstBuckets ?? [],
       first,
     );
-  const common = { state, clock: context.clock, log };
+  const common = { state, clock: context.clock, log, observers };
   followStoredBytes(
     {
       ...common,

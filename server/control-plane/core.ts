@@ -110,7 +110,7 @@ export async function openControlCore(
 ): Promise<ControlCore> {
   const { catalog, catalogOrigin, database, firstAdmin, identityChanged, replicateIdentity } =
     parts;
-  const { settings, random, metrics } = context;
+  const { settings, random, metrics, observers } = context;
   const policies = readPolicies(folder.path('policy.yaml'));
   const log = context.log.child({ room: 'controller' });
   const common = { disk: folder.disk, clock: context.clock, log };
@@ -149,6 +149,7 @@ export async function openControlCore(
     random,
     clock: context.clock,
     log,
+    observers,
   });
   opened.defer(() => identity.close());
   const admin = await ensureAdminCredentials(
@@ -168,9 +169,10 @@ export async function openControlCore(
     clock: context.clock,
     random,
     log,
+    observers,
   });
   opened.defer(() => audit.close());
-  const observers: ((operation: Operation) => void)[] = [];
+  const operationListeners: ((operation: Operation) => void)[] = [];
   const waker = await wakerOf(context, log, opened);
   const owner = `${context.clusterId}/${context.name}`;
   const operations = createOperations({
@@ -180,13 +182,14 @@ export async function openControlCore(
     clock: context.clock,
     random,
     log,
+    observers,
     metrics,
     ...(waker === undefined ? {} : { announce: () => waker.announce() }),
     needsCheck: true,
     observe: async (transaction, operation) => {
       await events.emit(transaction, eventOf(operation));
       state.afterCommit(transaction, () => {
-        for (const observer of observers) observer(operation);
+        for (const listener of operationListeners) listener(operation);
       });
     },
   });
@@ -197,6 +200,7 @@ export async function openControlCore(
     settings: settings.journal,
     clock: context.clock,
     log,
+    observers,
     isHeld,
   });
   opened.defer(() => keeping.stop());
@@ -268,7 +272,7 @@ export async function openControlCore(
     ask,
     askFor: async (request) => started().callFor(request),
     onAnswered: (listener) => listeners.push(listener),
-    onOperation: (observer) => observers.push(observer),
+    onOperation: (listener) => operationListeners.push(listener),
   };
 }
 

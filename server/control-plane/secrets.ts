@@ -33,6 +33,7 @@ export async function openSecrets(parts: SecretsParts, context: ServerContext): 
     clock: context.clock,
     random: context.random,
     log: context.log.child({ room: 'secret' }),
+    observers: context.observers,
     authenticate: authenticatorFor(identity, 'key-manager'),
   });
 }

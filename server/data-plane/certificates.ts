@@ -43,7 +43,7 @@ export function openCertificates(
   opened: AsyncDisposableStack,
 ): Certificates {
   const { folder, membership, members, listenersTls } = parts;
-  const { clock, log } = context;
+  const { clock, log, observers } = context;
   const reload = async () => {
     writeClientCa(folder);
     await reloadAllCertificates(context);
@@ -77,11 +77,11 @@ export function openCertificates(
   const run = async (signal: AbortSignal) => {
     if (!isController()) return;
     const marks = members?.hooks()?.removalMarks;
-    if (rotation.isRunning || isRemovalPending(parts)) noteActivity(log);
+    if (rotation.isRunning || isRemovalPending(parts)) noteActivity(observers);
     if (marks !== undefined) await advanceRemovals({ ...removals, marks });
     await (rotation.isRunning ? rotation.advance(signal) : revoke());
   };
-  repeatPoll({ clock, log, name: 'CA rotation', everyMs: 2_000, run }, opened);
+  repeatPoll({ clock, log, observers, name: 'CA rotation', everyMs: 2_000, run }, opened);
   const expiries = () => expiriesOf(loadedCertificates(clock), listenersTls?.tls.certificate);
   new Gauge({
     name: 'pileus_certificate_expiry_timestamp_seconds',

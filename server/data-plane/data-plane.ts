@@ -148,13 +148,13 @@ function storageCalls(
   context: ServerContext,
   opened: AsyncDisposableStack,
 ): ControlCalls {
-  const { settings, clock, log } = context;
+  const { settings, clock, log, observers } = context;
   const { objects, replicator, openDevice } = parts;
   const partitionsMax = settings.cloud.waveMovesMax;
   const bytesPerSecond = expectedBytesPerSecond(settings.replicator);
   const ofRing = { ...parts, openDevice, partitionsMax, bytesPerSecond };
   const run = () => relieveSsds(ofRing);
-  repeatPoll({ clock, log, name: 'relief of full SSDs', everyMs: 10_000, run }, opened);
+  repeatPoll({ clock, log, observers, name: 'relief of full SSDs', everyMs: 10_000, run }, opened);
   return {
     ...containerCalls(objects),
     ...importCalls(parts.imports, newBucketFields(settings.s3)),

@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createMetrics, silentLogger, systemClock } from '#common';
+import { createMetrics, noObservers, silentLogger, systemClock } from '#common';
 import { withCode } from '#common/testing/failures';
 import { saveMap } from '#membership/cluster-map';
 import { closeDevices } from '#membership/disks/close-devices';
@@ -30,7 +30,14 @@ test.each([
     const changed = targetOf(map.ring, { weights: {}, remove: [], replicas: ring });
     saveMap(folder, { ...map, epoch: 2, ring: changed });
     const machine = systemMachine();
-    const context = { ...machine, machine, clusterId, settings, log: silentLogger };
+    const context = {
+      ...machine,
+      machine,
+      clusterId,
+      settings,
+      log: silentLogger,
+      observers: noObservers,
+    };
     const open = () => openDevices(folder, [1], { ...context, metrics: createMetrics() });
     await closeDevices(await open(), systemClock);
     fs.rmSync(folder.path('devices', 'd2'), { recursive: true });
@@ -46,7 +53,14 @@ test('an empty mount point is not mistaken for a new disk', async () => {
   const [clusterId, settings] = ['cluster-1', readSettings(folder)];
   await ensureMap(folder, clusterId, settings);
   const machine = systemMachine();
-  const context = { ...machine, machine, clusterId, settings, log: silentLogger };
+  const context = {
+    ...machine,
+    machine,
+    clusterId,
+    settings,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const open = () => openDevices(folder, [1], { ...context, metrics: createMetrics() });
   await closeDevices(await open(), systemClock);
   const place = fs.realpathSync(folder.path('devices', 'd2'));

@@ -1,5 +1,5 @@
 /** The one-time step that ends the checks for handed-off rows (quorum/rows/DESIGN.md). */
-import type { Logger } from '#common';
+import type { WorkObservers } from '#common';
 import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { containerTable, type ObjectService } from '#objects';
@@ -16,12 +16,15 @@ interface Parts {
 /** The cursor only saves listing the buckets at each start: their rows hold the result. */
 const cursor = 'handoff-checks';
 
-export function handoffChecks({ folder, objects, replicator, verifier }: Parts, log: Logger) {
+export function handoffChecks(
+  { folder, objects, replicator, verifier }: Parts,
+  observers: WorkObservers,
+) {
   return {
     async endHandoffChecks(signal: AbortSignal): Promise<void> {
       await replicator.handoffsEmptied;
       signal.throwIfAborted();
-      const cursors = await openCursors(folder, 'replicator', log);
+      const cursors = await openCursors(folder, 'replicator', observers);
       if ((await cursors.load(cursor)) !== undefined) return;
       const accounts = verifier.partitionKeys(({ table }) => table === containerTable);
       for await (const { partition } of accounts)

@@ -94,15 +94,19 @@ export async function listenForMonitors(
 /** The control socket. On a member, `control` routes every call, the data plane's too. */
 export async function listenForOperators(
   { folder, control, members, data, objects }: OpenedDataPlane,
-  { log, clock, random, net, machine }: ServerContext,
+  { log, observers, clock, random, net, machine }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<void> {
   const call: OperatorCall = (name, args, report) =>
     members?.hooks() === undefined && Object.hasOwn(data.calls, name)
       ? dispatch(data.calls, name, args, report)
       : control.call(name, args, report);
-  const audit = openAuditOutbox(objects.records, { clock, random, log }, opened);
+  const audit = openAuditOutbox(objects.records, { clock, random, log, observers }, opened);
   const recorded = audited(call, { audit, clock, random, machine: machine.hostname });
-  const socket = await serveControl(folder.path('run', 'control.sock'), recorded, { log, net });
+  const socket = await serveControl(folder.path('run', 'control.sock'), recorded, {
+    log,
+    observers,
+    net,
+  });
   opened.defer(() => socket.close());
 }

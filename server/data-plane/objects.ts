@@ -58,7 +58,7 @@ export function openObjects(
     parts.isPaused() || !folder.files.existsSync(folder.path('state', 'identity.copy'));
   expireUploads({ objects, accountNames, isPaused }, context, opened);
   const { authenticator, projectIds } = follower;
-  const { clock, log, settings } = context;
+  const { clock, log, observers, settings } = context;
   const { resellerPrefixes } = settings.swift;
   const binding = startNameBinding({
     objects,
@@ -68,6 +68,7 @@ export function openObjects(
     isPaused,
     clock,
     log,
+    observers,
   });
   opened.defer(() => binding.stop());
   const recoding = objects.conversions.work.start({ restRatio: 3, isPaused: parts.isPaused });
@@ -99,13 +100,13 @@ function expireUploads(
     isPaused,
     ...parts
   }: Pick<StaleUploadsParts, 'objects' | 'accountNames'> & Pick<Storage, 'isPaused'>,
-  { settings: { s3 }, clock, log }: ServerContext,
+  { settings: { s3 }, clock, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): void {
   if (s3.staleUploadMs === 0) return;
   const ageMs = (s3.staleUploadMs * s3.lifecycleDayS) / 86_400;
   const everyMs = Math.ceil(Math.min(s3.lifecycleRestS * 1000, Math.max(1000, ageMs / 2)));
-  const work = staleUploadsWork({ ...parts, clock, log, ageMs, everyMs });
+  const work = staleUploadsWork({ ...parts, clock, log, observers, ageMs, everyMs });
   const job = work.start({ restRatio: 20, isPaused });
   opened.defer(() => job.stop());
 }

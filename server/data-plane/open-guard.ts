@@ -9,13 +9,14 @@ import { isReplicated } from '../workers/create-stores.ts';
 
 export async function openGuard(
   { folder, expectsWitnesses }: { readonly folder: DataFolder; readonly expectsWitnesses: boolean },
-  { clock, random, log, settings, metrics }: ServerContext,
+  { clock, random, log, observers, settings, metrics }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<RollbackGuard> {
   const guard = new RollbackGuard({
     clock,
     random,
     log,
+    observers,
     expectsWitnesses,
     store: await openGuardStore(folder),
     waitMs: settings.cloud.witnessWaitMs,

@@ -28,11 +28,12 @@ export async function openReplicator(
   context: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<Replicator> {
-  const { settings, log, metrics } = context;
+  const { settings, log, observers, metrics } = context;
   await runOneTimeSteps('replicator', { folder }, context, opened);
   const failedBefore = failedReads();
   const replicator = createReplicator({
     log,
+    observers,
     memoryBudget: context.memoryBudget,
     metrics,
     ring: membership.view,
@@ -42,7 +43,7 @@ export async function openReplicator(
     failedReads: () => failedReads() - failedBefore,
     clock: context.clock,
     settings: settings.replicator,
-    cursors: await openCursors(folder, 'replicator', log),
+    cursors: await openCursors(folder, 'replicator', observers),
     scratch: { disk: folder.disk, path: folder.path('replicator', 'garbage') },
     isPaused,
     healEveryMs: () => (membership.isMember ? 10_000 : 0),

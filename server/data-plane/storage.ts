@@ -40,7 +40,7 @@ export async function openStorage(
   opened: AsyncDisposableStack,
 ): Promise<Storage> {
   const { folder, membership, members } = parts;
-  const { settings, log } = context;
+  const { settings, log, observers } = context;
   const slowCalls = new SlowCalls(context.workers?.counters.slowCalls);
   const cluster = openCluster({ ...parts, workers: context.workers, slowCalls }, context, opened);
   const lease = () => members?.hooks()?.lease;
@@ -58,9 +58,10 @@ export async function openStorage(
     membership,
     replicator,
     log,
+    observers,
     partitionsMax: settings.cloud.waveMovesMax,
   });
-  const links = new NodeSessions(membership, log, parts.guard);
+  const links = new NodeSessions(membership, log, observers, parts.guard);
   membership.peerReleases.push(() => links.releases());
   const endUpgrade = (signal: AbortSignal) => raiseReleaseMin(membership, currentRelease, signal);
   await runOneTimeSteps('storage', { endUpgrade }, context, opened);

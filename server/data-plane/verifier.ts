@@ -38,7 +38,7 @@ export async function openVerifier(
   opened: AsyncDisposableStack,
 ): Promise<Verifier> {
   const { folder, membership, replicator, isPaused } = parts;
-  const { clock, log, metrics, settings } = context;
+  const { clock, log, observers, metrics, settings } = context;
   const verifier = await Verifier.open({
     membership,
     cluster: parts.cluster,
@@ -52,7 +52,7 @@ export async function openVerifier(
     holdBucket: holdContainer,
     clock,
     settings: settings.replicator,
-    cursors: await openCursors(folder, 'replicator', log),
+    cursors: await openCursors(folder, 'replicator', observers),
     program: `${version} ${commit}`,
     ringName: () => String(membership.map.ring.version),
     suspicions: () => {
@@ -66,7 +66,12 @@ export async function openVerifier(
     raiseSuspicion: () => noteFailedRead(new Failure('corrupt', 'data-lost', 'Data is lost')),
     isPaused,
   });
-  await runOneTimeSteps('verifier', handoffChecks({ ...parts, verifier }, log), context, opened);
+  await runOneTimeSteps(
+    'verifier',
+    handoffChecks({ ...parts, verifier }, observers),
+    context,
+    opened,
+  );
   const status = () => verifier.status();
   const corruptRecords = () => corruptRecordsOf(replicator.status()).length;
   declareVerificationMetrics({ metrics, clock, status, corruptRecords });
@@ -76,7 +81,7 @@ export async function openVerifier(
   };
   const { restRatio } = settings.replicator;
   const pace = { restRatio, idleMs: 1000, isPoll: true };
-  const job = startJob(verifier, { clock, log, ...pace, isPaused: standsBy });
+  const job = startJob(verifier, { clock, log, observers, ...pace, isPaused: standsBy });
   opened.defer(() => job.stop());
   return verifier;
 }

@@ -23,7 +23,7 @@ import { dataFolder, occupantPidFile } from '#membership/folder/data-folder';
 import type { ServerContext } from '../process/context.ts';
 import type { Settings } from '../settings.ts';
 
-type Context = Pick<ServerContext, 'settings' | 'log'>;
+type Context = Pick<ServerContext, 'settings' | 'log' | 'observers'>;
 type DriverName = Settings['compute']['hypervisor'];
 
 interface DriverEntry {
@@ -69,13 +69,14 @@ const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
   },
   libvirt: {
     describe: ({ compute }) => libvirtDriver(compute.libvirtUri),
-    open: async (folder, { settings, log }) =>
+    open: async (folder, { settings, log, observers }) =>
       (await loadLibvirt()).openLibvirt(settings.compute, {
         folder,
         prepare: () => ensureFeature('libvirt', 'Servers under libvirt'),
         net: systemNet,
         clock: systemClock,
         log: log.child({ room: 'libvirt' }),
+        observers,
       }),
   },
   fake: {

@@ -16,10 +16,10 @@ export function auditOutboxRows(records: Records): OutboxRows {
 
 export function openAuditOutbox(
   records: Records,
-  { clock, random, log }: Omit<OutboxOptions, 'rows'>,
+  { clock, random, log, observers }: Omit<OutboxOptions, 'rows'>,
   opened: AsyncDisposableStack,
 ): AuditOutbox {
-  const audit = new AuditOutbox({ rows: auditOutboxRows(records), clock, random, log });
+  const audit = new AuditOutbox({ rows: auditOutboxRows(records), clock, random, log, observers });
   opened.defer(() => audit.close());
   return audit;
 }

@@ -40,6 +40,7 @@ export function openNetworkOf(
   return openMemberNetwork({
     tag,
     log,
+    observers: context.observers,
     clock: context.clock,
     random: context.random,
     folder: root,

@@ -82,15 +82,16 @@ export async function openMember(
 ): Promise<RunningMember> {
   const { context, dataPlane } = parts;
   const { folder, membership } = dataPlane;
-  const { clock, log, settings } = context;
+  const { clock, log, observers, settings } = context;
   const store = openMemberStore(folder, log, readSettings, dataPlane.baseAddress);
   const renew = () => ensureMemberCertificate(folder, store.self, context);
-  const tls = keepRenewed(await renew(), { renew, log, clock }, below);
+  const tls = keepRenewed(await renew(), { renew, log, observers, clock }, below);
   const transport = new TlsTransport(tls, context);
   const { identityChanged } = dataPlane.data;
   const core = new MemberCore({
     clock,
     log,
+    observers,
     settings: settings.cloud,
     membership,
     store,
@@ -238,16 +239,25 @@ export class RunningMember {
   /** A member that is still joining opens its roles later. */
   async start(): Promise<void> {
     const { roles } = this;
-    const { clock, log } = this.core;
+    const { clock, log, observers } = this.core;
     this.exchange.start(roles);
     this.disks.start(roles);
     await this.role.start(() => this.openRoles(), roles);
     const follow = () => this.address.follow();
-    repeatPoll({ clock, log, name: 'shared address', everyMs: 1_000, run: follow }, roles);
+    repeatPoll(
+      { clock, log, observers, name: 'shared address', everyMs: 1_000, run: follow },
+      roles,
+    );
     const revoke = () => this.trust.revokeFormer();
-    repeatPoll({ clock, log, name: 'certificate revocation', everyMs: 1_000, run: revoke }, roles);
+    repeatPoll(
+      { clock, log, observers, name: 'certificate revocation', everyMs: 1_000, run: revoke },
+      roles,
+    );
     const list = () => this.trust.listOwn();
-    repeatPoll({ clock, log, name: 'certificate list', everyMs: 5_000, run: list }, roles);
+    repeatPoll(
+      { clock, log, observers, name: 'certificate list', everyMs: 5_000, run: list },
+      roles,
+    );
   }
 
   /** For `up`: waits briefly for the other members, and for the control plane if it starts here. */

@@ -25,10 +25,10 @@ export interface ControlServer {
 export async function serveControl(
   path: string,
   call: OperatorCall,
-  { log, net }: Pick<ProcessContext, 'log' | 'net'>,
+  { log, observers, net }: Pick<ProcessContext, 'log' | 'observers' | 'net'>,
 ): Promise<ControlServer> {
   const server = http.createServer((request, response) => {
-    noteActivity(log);
+    noteActivity(observers);
     answer(request, response, call, log).catch((error) => {
       log.error({ err: error }, 'could not answer a control call');
       response.destroy();

@@ -109,7 +109,7 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
 function contextOf({ context }: Handover): ServerContext {
   const level = context.settings.cloud.logLevel;
   const work = new WorkHealth(systemClock);
-  log = createLogger({ level, file: folder.path('log', 'pileus.log'), work });
+  log = createLogger({ level, file: folder.path('log', 'pileus.log'), health: work });
   const metrics = createMetrics({ process: true, processPrefix: 'pileus_control_plane_' });
   const system = {
     machine: systemMachine(),
@@ -118,7 +118,7 @@ function contextOf({ context }: Handover): ServerContext {
     net: systemNet,
   };
   const memoryBudget = createMemoryBudget(system.machine);
-  return { ...context, ...system, log, metrics, memoryBudget, work };
+  return { ...context, ...system, log, metrics, memoryBudget, work, observers: { work } };
 }
 
 function remoteObjectApi(): ObjectApi {

@@ -23,14 +23,14 @@ function machine() {
     const clock = new VirtualClock();
     const work = new WorkHealth(clock);
     const record = new CrashRecord({ folder, clock, bootId, ...ended });
-    const log = Object.assign(silentLogger.child({}), { work, pauses: record.pauses });
-    record.start(log);
+    const observers = { work, pauses: record.pauses };
+    record.start(silentLogger, observers);
     const running: string[] = [];
     for (const name of jobs) {
       const step = () => new Promise<never>(() => running.push(name));
       startJob(
         { name, step, progress: () => undefined },
-        { clock, log, restRatio: 0, idleMs: 1_000 },
+        { clock, log: silentLogger, observers, restRatio: 0, idleMs: 1_000 },
       );
     }
     await clock.advance(1_000);

@@ -14,6 +14,7 @@ import {
   reportSuccess,
   systemCodeOf,
   type Timer,
+  type WorkObservers,
 } from '#common';
 import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -67,7 +68,7 @@ export class CrashRecord {
   }
 
   /** Lists repeated deaths in `status`, until an hour after the last death. */
-  start(log: Logger): void {
+  start(log: Logger, observers: WorkObservers): void {
     const { clock, limitBytes } = this.parts;
     const { deaths, suspects } = this;
     this.log = log;
@@ -86,9 +87,9 @@ export class CrashRecord {
     const remedy = `${cause}. To ${effect} now, restart in order: \`${commandName} down\`, then \`${commandName} up\``;
     const work = { name: dataPlaneWork, remedy, isCertain: true };
     log.error({ remedy }, `the data plane ${what}`);
-    reportFailure(log, work, new Error(what));
+    reportFailure(observers, work, new Error(what));
     const leftMs = (last.atUs + rememberedUs - clock.nowUs()) / 1000;
-    this.expiry = clock.after(leftMs, () => reportSuccess(log, work));
+    this.expiry = clock.after(leftMs, () => reportSuccess(observers, work));
   }
 
   /**

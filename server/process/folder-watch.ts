@@ -4,15 +4,15 @@ import { renderBytes } from '#common/amounts';
 import { Failure } from '#common/failure';
 import { restoreSockets } from '#common/net';
 import { repeatPoll } from '#common/work/jobs';
+import { reportFailure, reportSuccess } from '#common/work/observers';
 import type { ProcessContext } from '#common/work/process-context';
-import { reportFailure, reportSuccess } from '#common/work/work-health';
 import { advice } from '#membership/advice/advice';
 import { claimDataFolder, type DataFolder } from '#membership/folder/data-folder';
 import { refillReserve } from '#membership/folder/space-reserve';
 import { writePidFile } from './pid-files.ts';
 import type { Supervisor } from './supervisor.ts';
 
-type WatchContext = Pick<ProcessContext<unknown>, 'clock' | 'log' | 'random'>;
+type WatchContext = Pick<ProcessContext<unknown>, 'clock' | 'log' | 'observers' | 'random'>;
 
 /** For logs, indexes and the database. */
 export const folderFreeBytesMin = 32 * 1024 * 1024;
@@ -38,7 +38,7 @@ export function watchDataFolder(
   repeatPoll({ ...context, name: 'check of the data folder', everyMs, run }, opened);
 }
 
-async function checkSpace(folder: DataFolder, { log, random }: WatchContext): Promise<void> {
+async function checkSpace(folder: DataFolder, { observers, random }: WatchContext): Promise<void> {
   const work = {
     name: 'check of free space',
     remedy: advice('free-space', { amount: renderBytes(folderFreeBytesMin), folder: folder.root }),
@@ -47,8 +47,8 @@ async function checkSpace(folder: DataFolder, { log, random }: WatchContext): Pr
   const { freeBytes } = await folder.disk.space(folder.root);
   if (freeBytes < folderFreeBytesMin) {
     const message = `The disk of the data folder is full (${renderBytes(freeBytes)} free), so log lines and changes of the control plane can fail`;
-    return reportFailure(log, work, new Failure('busy', 'disk-full', message));
+    return reportFailure(observers, work, new Failure('busy', 'disk-full', message));
   }
-  reportSuccess(log, work);
+  reportSuccess(observers, work);
   if (freeBytes > 2 * folderFreeBytesMin) await refillReserve(folder, random);
 }

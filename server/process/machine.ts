@@ -5,12 +5,14 @@
 
 import type {
   Address,
+  Idleness,
   KeptMemory,
   KeptMemoryOptions,
   Logger,
   LogOptions,
   Metrics,
   Net,
+  ProcessContext,
   Random,
 } from '#common';
 import type { RunningMd5 } from '#common/crypto/md5';
@@ -62,9 +64,13 @@ export interface Machine
   readLoad(): MachineLoad;
   readonly startMd5: () => RunningMd5;
   createLogger(options: LogOptions): Logger;
-  createMetrics(log: Logger): Metrics;
+  createMetrics(idleness?: Idleness): Metrics;
   /** Starts what only a real process needs, such as the watch on its descriptors. */
-  prepare(settings: Settings, log: Logger, opened: AsyncDisposableStack): void;
+  prepare(
+    settings: Settings,
+    parts: Pick<ProcessContext, 'log' | 'observers'>,
+    opened: AsyncDisposableStack,
+  ): void;
   /** Undefined if there is no memory that outlives a process. */
   openMemory(options: KeptMemoryOptions): Promise<KeptMemory | undefined>;
   /** The same memory in another thread. Without this memory, volumes stay in the main thread. */

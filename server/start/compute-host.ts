@@ -89,25 +89,31 @@ class ComputeRole {
   private readonly sockets = new Map<TLSSocket, KnownMembers['current']>();
   private closed = false;
   private readonly work = new WorkHealth(systemClock);
+  private readonly observers = { work: this.work };
 
   constructor(config: HostConfig) {
     this.config = config;
     this.run = join(config.data, 'run');
     const file = join(config.data, 'log', 'pileus.log');
     const level = config.settings.cloud.logLevel;
-    this.log = createLogger({ level, file, work: this.work }).child({ node: config.name });
+    this.log = createLogger({ level, file, health: this.work }).child({ node: config.name });
     this.tls = readNodeCertificate({ secrets: config.secrets, name: 'host' });
     this.members = new KnownMembers(config.controller, join(config.data, 'members.json'));
   }
 
   async open(opened: AsyncDisposableStack): Promise<void> {
-    const { config, log, work } = this;
-    const timed = { folder: dataFolder(config.data), settings: config.settings.cloud, log };
+    const { config, log, observers, work } = this;
+    const timed = {
+      folder: dataFolder(config.data),
+      settings: config.settings.cloud,
+      log,
+      observers,
+    };
     const time = await openProcessClock(
       { ...timed, machine: systemMachine(), role: 'node' },
       opened,
     );
-    const renewal = { secrets: config.secrets, name: 'host', random: systemRandom, log };
+    const renewal = { secrets: config.secrets, name: 'host', random: systemRandom, log, observers };
     openNodeCertificate(
       { ...renewal, clock: systemClock, controllers: () => [this.members.current] },
       opened,
@@ -116,6 +122,7 @@ class ComputeRole {
     const hypervisor = await openHypervisor(join(config.data, 'guests'), {
       settings: config.settings,
       log,
+      observers,
     });
     opened.defer(() => hypervisor.close());
     const shutdowns = new GuestShutdowns(hypervisor, systemClock);
@@ -137,7 +144,7 @@ class ComputeRole {
           `${config.data} belongs to the compute host ${config.name}: run this command on the controller`,
         );
       },
-      { log, net: systemNet },
+      { log, observers, net: systemNet },
     );
     opened.defer(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
@@ -162,7 +169,7 @@ class ComputeRole {
   }
 
   private openNetwork(central: string): NetworkHost {
-    const { config, log } = this;
+    const { config, log, observers } = this;
     const tag = hostTag(config.clusterId, config.name);
     const root = join(this.run, 'net');
     const { physicalNetworks, tunnelNic } = config.settings.network;
@@ -170,6 +177,7 @@ class ComputeRole {
       tag,
       central,
       log,
+      observers,
       clock: systemClock,
       folder: root,
       hostname: config.name,

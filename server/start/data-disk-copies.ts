@@ -44,10 +44,13 @@ export async function openMachineRecord(
 
 export function keepMachineRecord(
   record: MachineRecord,
-  { clock, log }: ServerContext,
+  { clock, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): void {
   const run = () => record.update();
   opened.defer(run);
-  repeatPoll({ clock, log, name: 'copy of keys and settings', everyMs: 2_000, run }, opened);
+  repeatPoll(
+    { clock, log, observers, name: 'copy of keys and settings', everyMs: 2_000, run },
+    opened,
+  );
 }

@@ -78,20 +78,19 @@ export async function openCloud(
   scrubFiles(folder);
   const { settings, written, doubts } = examineFolder(folder);
   const work = new WorkHealth(clock);
+  const observers = { work, idleness: new Idleness(clock), pauses: components.crashes?.pauses };
   const log = machine.createLogger({
-    work,
-    idleness: new Idleness(clock),
-    pauses: components.crashes?.pauses,
+    health: work,
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
   });
-  components.crashes?.start(log);
+  components.crashes?.start(log, observers);
   const mistakes = [...doubts, ...withoutEffect({ settings, written })];
   for (const line of [...mistakes, ...unknownVariables(process.env, settingsSections)])
     process.stderr.write(`warning: ${line}\n`);
   const opened = new AsyncDisposableStack();
   try {
-    machine.prepare(settings, log, opened);
+    machine.prepare(settings, { log, observers }, opened);
     const existing = findCluster(folder);
     const baseAddress = chooseListenAddress(existing, choice);
     const only = chooseServiceSet(existing, choice);
@@ -115,9 +114,10 @@ export async function openCloud(
       random,
       net,
       machine,
-      memoryBudget: createMemoryBudget({ ...machine, pauses: components.crashes?.pauses }),
+      memoryBudget: createMemoryBudget({ ...machine, pauses: observers.pauses }),
       log,
-      metrics: machine.createMetrics(log),
+      metrics: machine.createMetrics(observers.idleness),
+      observers,
       work,
     };
     const { processes } = settings.cloud;
@@ -220,7 +220,7 @@ export async function openCloud(
       opened,
     );
     watchDataFolder({ folder, supervisor }, context, opened);
-    const keeping = startFileScrubber(folder, clock, log);
+    const keeping = startFileScrubber(folder, clock, log, observers);
     opened.defer(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, baseAddress, only);
     if (machineRecord !== undefined) keepMachineRecord(machineRecord, context, opened);

@@ -81,9 +81,10 @@ async function contextOf(config: NodeConfig, opened: AsyncDisposableStack): Prom
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
   const [level, work] = [settings.cloud.logLevel, new WorkHealth(systemClock)];
+  const observers = { work };
   const machine = systemMachine();
-  const log = createLogger({ level, file, work }).child({ node: config.name });
-  machine.prepare(settings, log, opened);
+  const log = createLogger({ level, file, health: work }).child({ node: config.name });
+  machine.prepare(settings, { log, observers }, opened);
   const role = controllerOf(config) === undefined ? 'single' : 'node';
   const timed = { folder: dataFolder(config.data), settings: settings.cloud, machine };
   return {
@@ -97,7 +98,8 @@ async function contextOf(config: NodeConfig, opened: AsyncDisposableStack): Prom
     memoryBudget: createMemoryBudget(machine),
     machine,
     log,
-    metrics: machine.createMetrics(log),
+    metrics: machine.createMetrics(),
+    observers,
     work,
   };
 }

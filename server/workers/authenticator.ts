@@ -28,7 +28,7 @@ const cloudProject = 'admin';
 export function followIdentity(
   { folder, lease }: { readonly folder: DataFolder; lease(): IdentityLease | undefined },
   source: IdentitySource,
-  { clock, settings, random, log }: ServerContext,
+  { clock, settings, random, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): {
   readonly authenticator: Authenticator;
@@ -45,6 +45,7 @@ export function followIdentity(
     source,
     random,
     log,
+    observers,
     disk: folder.disk,
     clock,
     verifiedMax: settings.identity.verifiedTokensMax,

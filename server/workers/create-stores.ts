@@ -19,7 +19,7 @@ import { type DiskThread, ProcessDisks } from './process-disks.ts';
 
 export type StoreContext = Pick<
   ServerContext,
-  'settings' | 'random' | 'log' | 'metrics' | 'clock' | 'machine'
+  'settings' | 'random' | 'log' | 'observers' | 'metrics' | 'clock' | 'machine'
 >;
 
 /** What the stores of one worker share. Each worker has its own metrics. */
@@ -72,7 +72,7 @@ export function createStores(
 export function openStore(
   folder: DataFolder,
   spec: StoreOpenSpec,
-  { clock, settings, random, log, metrics, machine }: StoreContext,
+  { clock, settings, random, log, observers, metrics, machine }: StoreContext,
 ): Promise<DeviceStore> {
   const { device, store, ...location } = spec;
   const shared = ofWorker.get(metrics);
@@ -99,6 +99,7 @@ export function openStore(
       clock,
       random,
       log: storeLog,
+      observers,
       metrics,
       index: machine.indexOf?.(location.folder),
       indexSite: indexSiteOf({ ...site, watch, log: storeLog }),

@@ -77,7 +77,7 @@ export function deviceWorkerCalls(
       const renew = callsOf<MainDeviceCalls>(workers.threads, 0).serverCertificate;
       const tls = keepRenewed(
         await renew(),
-        { renew, log: context.log, clock: context.clock },
+        { renew, log: context.log, observers: context.observers, clock: context.clock },
         opened,
       );
       const server = await listen({ ...served, address, tls, ringEpochs }, workers, context);

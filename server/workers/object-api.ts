@@ -77,7 +77,7 @@ interface ObjectsParts extends ApiParts {
 
 export function createObjects(
   { folder, membership, masterKeys, workers, cluster, soleCoordinator }: ObjectsParts,
-  { clock, settings, random, log, memoryBudget, machine }: ServerContext,
+  { clock, settings, random, log, observers, memoryBudget, machine }: ServerContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
   const outgoing = outgoingGateOf(folder);
@@ -129,6 +129,7 @@ export function createObjects(
     clock,
     random,
     log,
+    observers,
     memoryBudget,
   });
   return objects;
@@ -153,10 +154,10 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'salt'> {
 
 export async function listenForObjects(
   { folder, membership, baseAddress, masterKeys, tls, served, workers }: ObjectListenerParts,
-  { clock, settings, random, log, memoryBudget, metrics, net, machine }: ServerContext,
+  { clock, settings, random, log, observers, memoryBudget, metrics, net, machine }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<ObjectApi> {
-  const audit = openAuditOutbox(served.objects.records, { clock, random, log }, opened);
+  const audit = openAuditOutbox(served.objects.records, { clock, random, log, observers }, opened);
   // It runs after both listeners have closed.
   opened.defer(() => served.requests?.flush());
   const listenerOf = (service: 's3' | 'swift') => ({
@@ -172,6 +173,7 @@ export async function listenForObjects(
     clock,
     random,
     log,
+    observers,
     memoryBudget,
     busyMs: () => machine.busyMs(),
     metrics,

@@ -59,7 +59,13 @@ export async function openObjectWorker(
   await membership.relocate(parts.addresses);
   const objects = createObjects({ ...api, cluster, soleCoordinator }, context);
   services.defer(() => objects.close());
-  const pace = { clock: context.clock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
+  const pace = {
+    clock: context.clock,
+    log: context.log,
+    observers: context.observers,
+    restRatio: 1,
+    idleMs: watchLoadMs,
+  };
   const lease = borrowLease(main, context.clock);
   const identity = followIdentity({ folder, lease: () => lease }, main, context, services);
   const stored = batchAccountChanges(context.clock, (accounts) => void main.stored(accounts));
@@ -121,6 +127,7 @@ export async function openObjectWorker(
         settings: context.settings.gateway,
         clock: context.clock,
         log: context.log.child({ room: 'gateway' }),
+        observers: context.observers,
         memoryBudget: context.memoryBudget,
       });
     },
@@ -136,9 +143,9 @@ async function openMembership(
   context: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<Membership> {
-  const { log } = context;
+  const { log, observers } = context;
   const renew = callsOf<MainCalls>(threads, 0).clientCertificate;
-  const tls = keepRenewed(await renew(), { renew, log, clock: context.clock }, opened);
+  const tls = keepRenewed(await renew(), { renew, log, observers, clock: context.clock }, opened);
   const membership = new Membership({
     map: decodeMap(map, 'the main thread'),
     member,

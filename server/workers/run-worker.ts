@@ -36,7 +36,7 @@ export function runWorker(
   const work = new WorkHealth(clock);
   const memoryBudget = createMemoryBudget(machine, { self, count: counters.weights.length });
   const log = machine
-    .createLogger({ level: settings.cloud.logLevel, file, work })
+    .createLogger({ level: settings.cloud.logLevel, file, health: work })
     .child({ worker: self });
   const metrics = createMetrics();
   meterWorker(self, metrics);
@@ -48,6 +48,7 @@ export function runWorker(
     log,
     metrics,
     work,
+    observers: { work },
     machine,
     clock,
     random,

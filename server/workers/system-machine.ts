@@ -41,10 +41,10 @@ export const systemMachine = (): Machine => ({
   startMd5: startOffloadedMd5,
   findBlockDevices,
   createLogger,
-  createMetrics: (log) => createMetrics({ process: true, log }),
-  prepare: ({ cloud }, log, opened) => {
+  createMetrics: (idleness) => createMetrics({ process: true, idleness }),
+  prepare: ({ cloud }, { log, observers }, opened) => {
     applyInstallSetting(cloud);
-    const descriptors = watchDescriptors(log);
+    const descriptors = watchDescriptors(log, observers);
     opened.defer(() => descriptors.stop());
   },
   openMemory: openKeptMemory,

@@ -6,7 +6,15 @@
  * - active: it owns slices, and has their stores;
  * - serving: it takes connections.
  */
-import { type Clock, type Logger, reportFailure, reportSuccess, sumOf, unlessLate } from '#common';
+import {
+  type Clock,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  sumOf,
+  unlessLate,
+  type WorkObservers,
+} from '#common';
 import type { WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { SharedCounters } from '../process/machine.ts';
@@ -22,6 +30,7 @@ export interface ScalerParts extends ScalingLimits {
   readonly counters: SharedCounters;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** The names of the background jobs that are running. */
   runningJobs(): string[];
   idleCores(serving: number): number;
@@ -163,15 +172,15 @@ export class WorkerScaler {
 
   /** `status` lists a failure until a later start succeeds. */
   private async startThreads(workers: number): Promise<void> {
-    const { pool, log } = this.parts;
+    const { pool, observers } = this.parts;
     const isGrowing = workers > pool.threads.running;
     try {
       await pool.start(workers);
     } catch (error) {
-      reportFailure(log, startWork, error);
+      reportFailure(observers, startWork, error);
       throw error;
     }
-    if (isGrowing) reportSuccess(log, startWork);
+    if (isGrowing) reportSuccess(observers, startWork);
   }
 
   /** Until then, a worker's blobs go to slice 0. */

@@ -37,7 +37,7 @@ export async function startWorkers(
   { folder, devices, deviceIds = [], shrinksCaches = false }: WorkersOptions,
   opened: AsyncDisposableStack,
 ): Promise<ServerContext> {
-  const { clusterId, name, settings, log, clock, machine } = context;
+  const { clusterId, name, settings, log, observers, clock, machine } = context;
   meterWorker(0, context.metrics);
   let { memoryBudget } = context;
   meterMemory(() => memoryBudget, context.metrics);
@@ -52,7 +52,8 @@ export async function startWorkers(
     return context;
   }
   // Before anything has used the budget of a sole worker.
-  memoryBudget = createMemoryBudget({ ...machine, pauses: log.pauses }, { self: 0, count });
+  const { pauses } = context.observers;
+  memoryBudget = createMemoryBudget({ ...machine, pauses }, { self: 0, count });
   const counters = createCounters(count, randomHex(context.random, 8));
   const start = { counters, clusterId, name, settings, folder: folder.root };
   const pool = new WorkerPool({ group, start, machine, log });
@@ -83,6 +84,7 @@ export async function startWorkers(
     counters,
     clock,
     log,
+    observers,
     runningJobs: () =>
       context.work.jobs.list().flatMap(({ name, state }) => (state === 'running' ? name : [])),
     idleCores: watchIdleCores(machine),

@@ -6,6 +6,7 @@ import {
   createMetrics,
   MemoryDisk,
   memoryThreads,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -106,7 +107,7 @@ const cases = ['device-1', 'device-2', 'device-3', 'device-4'].flatMap((name) =>
 
 test.each(cases)('%s with %s', async (name, with_) => {
   const index = with_ === 'its index' ? await loadIndex(folderOf(name)) : new MemoryIndex();
-  const device = await openDevice({ ...(await around(name)), index });
+  const device = await openDevice({ ...(await around(name)), index, observers: noObservers });
   await expectGolden(device, name);
   await device.close();
 });
@@ -116,7 +117,11 @@ test.each(cases)('%s with %s opens with four workers, and then with one', async 
   const indexOf = (store: number) => (store === 0 ? first : new MemoryIndex());
   const options = { ...(await around(name)), indexOf, hasPeers: false };
   for (const workers of [4, 1]) {
-    const { views, close } = await openWithWorkers({ ...options, threads: memoryThreads(workers) });
+    const { views, close } = await openWithWorkers({
+      ...options,
+      threads: memoryThreads(workers),
+      observers: noObservers,
+    });
     const device = views.at(-1) ?? expect.unreachable();
     if (workers > 1) await fillGoldenSlices(device);
     await expectGoldenSlices(device);
@@ -142,6 +147,7 @@ test.each([1, 2, 4])('device-5, which has two stores, opens with %i workers', as
     threads: memoryThreads(workers),
     indexOf: () => new MemoryIndex(),
     hasPeers: false,
+    observers: noObservers,
   });
   const device = views.at(-1) ?? expect.unreachable();
   await expectGoldenSlices(device);
@@ -157,6 +163,7 @@ test.each(['its index', 'no index'])('device-6 has a change feed, with %s', asyn
     threads: memoryThreads(1),
     indexOf: () => index,
     hasPeers: false,
+    observers: noObservers,
   });
   const device = views[0] ?? expect.unreachable();
   await expectGoldenSlices(device);

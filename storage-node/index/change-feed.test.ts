@@ -1,12 +1,26 @@
 import { expect, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
 import type { DeviceService } from '#wire';
 import { openDevice } from '../store/open-device.ts';
 import { settings } from '../testing/history.ts';
 import { MemoryIndex } from './memory-index.ts';
 
 const clock = new VirtualClock();
-const shared = { folder: '/device', clock, settings, log: silentLogger, random: seededRandom(1) };
+const shared = {
+  folder: '/device',
+  clock,
+  settings,
+  log: silentLogger,
+  observers: noObservers,
+  random: seededRandom(1),
+};
 const open = (disk: MemoryDisk, index: MemoryIndex) =>
   openDevice({ ...shared, disk, index, metrics: createMetrics() });
 

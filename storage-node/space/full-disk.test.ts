@@ -6,6 +6,7 @@ import {
   defaultsOf,
   isFailure,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -38,7 +39,12 @@ class Machine {
     const { disk, clock, indexes } = this;
     const index = indexes.get(folder) ?? new MemoryIndex();
     indexes.set(folder, index);
-    const around = { random: seededRandom(1), log: silentLogger, metrics: createMetrics() };
+    const around = {
+      random: seededRandom(1),
+      log: silentLogger,
+      observers: noObservers,
+      metrics: createMetrics(),
+    };
     return openDevice({
       ...around,
       folder,

@@ -9,6 +9,7 @@ import {
   isFailure,
   type Logger,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -46,6 +47,7 @@ function open(world: World, more: Partial<typeof settings> = {}): Promise<Device
     settings: { ...settings, ...more },
     random: seededRandom(7),
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
     ...world,
   });
@@ -452,6 +454,7 @@ test('a folder of a newer version, or of another device, is refused', async () =
       settings,
       random: seededRandom(1),
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
       deviceId: randomBytes(16).toString('hex'),
       ...world,

@@ -1,5 +1,5 @@
 /** The components and dependencies of an open store. */
-import type { Clock, Gate, Logger, Metrics } from '#common';
+import type { Clock, Gate, Logger, Metrics, WorkObservers } from '#common';
 import type { Slots } from '../blobs/slots.ts';
 import type { BufferedIndex } from '../index/buffered-index.ts';
 import type { DeviceFeed } from '../index/change-feed.ts';
@@ -51,6 +51,7 @@ export interface DeviceDependencies {
   readonly settings: StorageNodeSettings;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly observers: WorkObservers;
   readonly metrics: Metrics;
   readonly backgroundPacer: BackgroundPacer | undefined;
   readonly isInWorker: boolean | undefined;

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -29,6 +30,7 @@ test('a listing does not wait for all the surveys of a repair pass', async () =>
     random: seededRandom(1),
     clock: new VirtualClock(),
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
   });
   let surveyed = 0;

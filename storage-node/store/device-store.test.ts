@@ -5,6 +5,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -17,7 +18,7 @@ import { storageNodeSettings } from '../settings.ts';
 import { openDevice } from './open-device.ts';
 
 const settings = defaultsOf(storageNodeSettings);
-const around = { settings, clock: systemClock, log: silentLogger };
+const around = { settings, clock: systemClock, log: silentLogger, observers: noObservers };
 
 deviceServiceContract('the disk store on a real disk', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pileus-device-'));

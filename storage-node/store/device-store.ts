@@ -102,7 +102,7 @@ export class DiskDevice implements DeviceStore {
     this.clock = around.clock;
     this.metrics = around.metrics;
     this.firstMark = 1 + (around.clock.latestUs() % 2 ** 44);
-    const { clock, logger: log, folder: subject } = around;
+    const { clock, logger: log, observers, folder: subject } = around;
     const { space, ledger, strays } = parts;
     const liveBytes = () => ({
       'freeing-row': ledger.liveBytes - ledger.files.tombstoneBytes - ledger.blobRecordGrowthBytes,
@@ -120,7 +120,7 @@ export class DiskDevice implements DeviceStore {
         progress: () => strays.progress(),
       };
       const idleMs = () => (strays.isDone ? dayMs : strayRetryMs);
-      this.strayJob = startJob(recovery, { clock, log, subject, restRatio: 0, idleMs });
+      this.strayJob = startJob(recovery, { clock, log, observers, subject, restRatio: 0, idleMs });
     }
     watchDevice(around.metrics, this);
   }

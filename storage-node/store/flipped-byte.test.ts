@@ -9,6 +9,7 @@ import {
   createMetrics,
   defaultsOf,
   isFailure,
+  noObservers,
   seededRandom,
   silentLogger,
   systemDisk,
@@ -87,7 +88,13 @@ function writeOf(i: number): RowWrite {
 }
 
 function open(folder: string): Promise<DeviceStore> {
-  const around = { disk: systemDisk, clock, random: seededRandom(7), log: silentLogger };
+  const around = {
+    disk: systemDisk,
+    clock,
+    random: seededRandom(7),
+    log: silentLogger,
+    observers: noObservers,
+  };
   return openDevice({ folder, settings, ...around, metrics: createMetrics(), hasPeers: true });
 }
 

@@ -2,6 +2,7 @@
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -33,7 +34,13 @@ export function blobContent(i: number): Buffer {
 }
 
 async function writeOn(folder: string, start: number): Promise<void> {
-  const around = { disk: systemDisk, clock: systemClock, random: systemRandom, log: silentLogger };
+  const around = {
+    disk: systemDisk,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const settings = { ...defaultsOf(storageNodeSettings), logFileBytes: 256 * 1024 };
   const device = await openDevice({ folder, settings, ...around, metrics: createMetrics() });
   let next = start;

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -21,7 +22,13 @@ import { openDevice } from './open-device.ts';
 const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 
 function openAt(folder: string) {
-  const around = { disk: systemDisk, clock: systemClock, random: systemRandom, log: silentLogger };
+  const around = {
+    disk: systemDisk,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const settings = defaultsOf(storageNodeSettings);
   return openDevice({ folder, settings, ...around, metrics: createMetrics() });
 }

@@ -7,6 +7,7 @@ import {
   Failure,
   joinPath,
   MemoryDisk,
+  noObservers,
   readWhole,
   seededRandom,
   silentLogger,
@@ -42,6 +43,7 @@ class World {
       random: seededRandom(7),
       clock: this.clock,
       log,
+      observers: noObservers,
       metrics: createMetrics(),
     });
   }

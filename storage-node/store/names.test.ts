@@ -10,6 +10,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -107,6 +108,7 @@ test.each([1, 2, 3])(
         random,
         clock: systemClock,
         log: silentLogger,
+        observers: noObservers,
         metrics: createMetrics(),
       });
     const keys = keysOf(random);

@@ -12,6 +12,7 @@ import {
   type Metrics,
   type Random,
   trackJob,
+  type WorkObservers,
 } from '#common';
 import { DirectWrites } from '../blobs/direct-writes.ts';
 import type { ReadCache } from '../blobs/read-cache.ts';
@@ -75,6 +76,7 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly metrics: Metrics;
   /** A folder of another device or cluster is rejected. An empty folder gets these IDs. */
   readonly deviceId?: string;
@@ -427,6 +429,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     settings,
     clock,
     logger,
+    observers: options.observers,
     metrics,
     backgroundPacer: options.backgroundPacer,
     isInWorker: options.isInWorker,
@@ -446,7 +449,7 @@ async function replayLog(
   if (isNew && !opened.isMiscounted) await index.apply(new Map([[formatKey, indexFormat]]));
   ledger.nextSlot = isNew ? 1 : await findNextSlot(index);
   let hasGap = false;
-  const job = trackJob(logger, { name: 'index rebuild', subject: folder });
+  const job = trackJob(options.observers, { name: 'index rebuild', subject: folder });
   const recovered = await recover(
     {
       log,

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -59,6 +60,7 @@ function open(disk: MemoryDisk, index: MemoryIndex, random: Random): Promise<Dev
     random,
     clock: new VirtualClock(),
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
   });
 }

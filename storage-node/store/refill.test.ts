@@ -3,6 +3,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   systemClock,
@@ -18,7 +19,13 @@ const empty = Buffer.alloc(0);
 
 function open(disk: MemoryDisk, index: MemoryIndex, replaced: boolean): Promise<DeviceStore> {
   const settings = { ...defaultsOf(storageNodeSettings), reserveBytes: 0 };
-  const around = { settings, clock: systemClock, log: silentLogger, metrics: createMetrics() };
+  const around = {
+    settings,
+    clock: systemClock,
+    log: silentLogger,
+    observers: noObservers,
+    metrics: createMetrics(),
+  };
   return openDevice({ ...around, folder: '/d', disk, index, replaced, random: seededRandom(1) });
 }
 

@@ -8,6 +8,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -49,6 +50,7 @@ class Life {
       random: this.random,
       clock: new VirtualClock(),
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
       index: new MemoryIndex(),
     });

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -40,6 +41,7 @@ async function damagedStore(block: number, { isIndexRebuiltFirst = false } = {})
       settings: { ...defaultsOf(storageNodeSettings), logAheadBytes: 8192, reserveBytes: 0 },
       random,
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
     });
   const first = await open();

@@ -4,6 +4,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   VirtualClock,
@@ -38,7 +39,12 @@ class CountingClock extends VirtualClock {
 function setUp() {
   const [disk, clock] = [new MemoryDisk(), new CountingClock()];
   const open = (folder: string, more: { deviceFolder?: string } = {}) => {
-    const around = { random: seededRandom(1), log: silentLogger, metrics: createMetrics() };
+    const around = {
+      random: seededRandom(1),
+      log: silentLogger,
+      observers: noObservers,
+      metrics: createMetrics(),
+    };
     const index = new MemoryIndex();
     return openDevice({ ...around, folder, disk, clock, index, settings, ...more });
   };

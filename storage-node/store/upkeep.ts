@@ -56,7 +56,7 @@ export class Upkeep {
     parts: DeviceParts,
     around: DeviceDependencies & { readonly backgroundPacer: BackgroundPacer },
   ) {
-    const { clock, logger: log, folder: subject, settings, backgroundPacer } = around;
+    const { clock, logger: log, observers, folder: subject, settings, backgroundPacer } = around;
     const { index, ledger, committer } = parts;
     this.parts = parts;
     this.around = around;
@@ -71,7 +71,7 @@ export class Upkeep {
       });
     const idleMs = () => Math.max(settings.upkeepIdleMs, this.isAsleep ? this.sleepMs : 0);
     // `BackgroundPacer` does the pacing.
-    const pace = { clock, log, subject, restRatio: 0, idleMs };
+    const pace = { clock, log, observers, subject, restRatio: 0, idleMs };
     this.jobs = [startJob({ name: 'device-upkeep', step }, pace)];
     if (index.checkFiles === undefined) return;
     const check = new IndexCheck({

@@ -4,6 +4,7 @@ import {
   type Disk,
   diskFailure,
   MemoryDisk,
+  noObservers,
   seededRandom,
   silentLogger,
   systemError,
@@ -94,7 +95,7 @@ export class DiskBay {
     const remove = monitor.add({ shared, disk, facts }, { id, name, folder });
     const around = { random: seededRandom(id), metrics: createMetrics(), index: new MemoryIndex() };
     const store = watchedStore(
-      await openDevice({ ...around, folder, settings, disk, clock, log }),
+      await openDevice({ ...around, folder, settings, disk, clock, log, observers: noObservers }),
       {
         name,
         calls,

@@ -6,6 +6,7 @@ import {
   Failure,
   MemoryDisk,
   memoryThreads,
+  noObservers,
   type Random,
   silentLogger,
   systemError,
@@ -77,12 +78,21 @@ export class SimulatedDevice {
   }
 
   open(random: Random, more: Partial<typeof settings> = {}): Promise<DeviceStore> {
-    return openDevice({ ...this.around(random), settings: { ...settings, ...more } });
+    return openDevice({
+      ...this.around(random),
+      settings: { ...settings, ...more },
+      observers: noObservers,
+    });
   }
 
   /** One of the additional stores. */
   openStore(random: Random, spec: StoreOpenSpec): Promise<DeviceStore> {
-    return openDevice({ ...this.around(random), ...spec, index: this.indexOf(spec.store) });
+    return openDevice({
+      ...this.around(random),
+      ...spec,
+      index: this.indexOf(spec.store),
+      observers: noObservers,
+    });
   }
 
   /** Messages between the workers are reordered. */
@@ -96,7 +106,13 @@ export class SimulatedDevice {
       deliver();
     });
     const indexOf = (store: number) => (store === 0 ? this.index : this.indexOf(store));
-    return openWithWorkers({ ...this.around(random), threads, indexOf, ...more });
+    return openWithWorkers({
+      ...this.around(random),
+      threads,
+      indexOf,
+      ...more,
+      observers: noObservers,
+    });
   }
 
   private indexOf(store: number): FaultyIndex {
@@ -125,6 +141,7 @@ export class SimulatedDevice {
       random,
       settings,
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
       index: this.index,
       readCache: new ReadCache({ bytesMax: 2 ** 26, clock: this.clock, readBytesMin: 10_000 }),

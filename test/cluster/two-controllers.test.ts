@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   createMetrics,
+  noObservers,
   parseSettings,
   silentLogger,
   systemClock,
@@ -44,6 +45,7 @@ async function open(name: string): Promise<ControlCore> {
     settings,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     clock: systemClock,

@@ -1,7 +1,14 @@
 /** Creating an image from an object must not bypass the object store's authorization. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SourceObject, UserObjects } from '#cloud/image';
-import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import type { StoredContent } from '#core/disk-files/stored-content';
 import type { Endpoints } from '#membership/endpoints';
 import { createObjectService, type ObjectService } from '#objects';
@@ -74,6 +81,7 @@ beforeAll(async () => {
     tables: cluster.tables,
     blobs: cluster.blobs,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     clock: systemClock,
     settings: { ...defaultsOf(proxySettings), inlineBytesMax: 1_000, containerCacheMs: 0 },

@@ -4,7 +4,7 @@
 
 import * as fs from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { RemoteWriter } from '../../cloud/metering/prometheus/remote-writer.ts';
@@ -28,7 +28,12 @@ test('remote write loses no sample while Prometheus starts or is frozen, and rep
     remoteWriteToken: '',
     remoteWriteWaitingMax: 100,
   };
-  const writer = new RemoteWriter({ settings, clock: systemClock, log: silentLogger });
+  const writer = new RemoteWriter({
+    settings,
+    clock: systemClock,
+    log: silentLogger,
+    observers: noObservers,
+  });
   const job = writer.start();
   onTestFinished(() => job.stop());
   const measure = (value: number, timeUs = systemClock.nowUs()) =>

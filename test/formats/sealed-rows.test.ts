@@ -1,7 +1,14 @@
 /** A replacement of the master key finds each kind of sealed row, as its own module writes it. */
 
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import type { KeyChain, MasterSecret } from '#common/crypto/master-keys';
 import { StoredKeys } from '#core/secret/stored-keys';
 import { LogRows } from '#failover/ring-log/log-rows';
@@ -26,6 +33,7 @@ test('after resealing, the new key alone opens every kind of row, and the former
       random,
       clock: systemClock,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     };
     const objects = createObjectService({

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Iscsi } from '#block-gateway/iscsi/iscsi';
-import { silentLogger as log, systemClock, systemNet, systemRandom } from '#common';
+import { silentLogger as log, noObservers, systemClock, systemNet, systemRandom } from '#common';
 import { until } from '#common/testing/until';
 import { startVolumesFixture } from '../../block-gateway/testing/volumes-fixture.ts';
 import { freePortBase, runOk } from '../support/cloud.ts';
@@ -34,6 +34,7 @@ test('any member serves a target, on a new connection at each arrival of its ini
       },
       volumes,
       log,
+      observers: noObservers,
     });
     onTestFinished(() => iscsi.close());
     return iscsi;

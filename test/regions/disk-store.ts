@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -10,7 +11,12 @@ import {
 } from '#common';
 import { openDevice, storageNodeSettings } from '#storage-node';
 
-export const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
+export const shared = {
+  clock: systemClock,
+  random: systemRandom,
+  log: silentLogger,
+  observers: noObservers,
+};
 
 export async function openStore(folder: string, count: number) {
   const openOne = (at: number) =>

@@ -5,7 +5,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { isFailure, silentLogger, systemClock } from '#common';
+import { isFailure, noObservers, silentLogger, systemClock } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import { type RingCallsParts, ringCalls } from '#membership/disks/ring-calls';
 import type { ChangeFile } from '#membership/folder/change-file';
@@ -64,7 +64,14 @@ export class ChangingCluster {
     const { membership, replicator } = this;
     const store = { load: () => this.file, save: (change: ChangeFile) => (this.file = change) };
     const log = silentLogger;
-    this.change = new RingChange({ store, membership, replicator, partitionsMax, log });
+    this.change = new RingChange({
+      store,
+      membership,
+      replicator,
+      partitionsMax,
+      log,
+      observers: noObservers,
+    });
     return this.change;
   }
 

@@ -5,6 +5,7 @@ import {
   defaultsOf,
   Failure,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -122,6 +123,7 @@ export class ClusterFixture {
         clock: this.clock,
         random: this.random,
         log: silentLogger,
+        observers: noObservers,
         metrics: createMetrics(),
         replaced: host.replaced,
         // Every start rebuilds the index from the log.
@@ -150,6 +152,7 @@ export class ClusterFixture {
       clock: this.clock,
       settings: { ...defaultsOf(replicatorSettings), enabled: false, restRatio: 0 },
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
     });

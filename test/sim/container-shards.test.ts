@@ -4,7 +4,7 @@
  */
 // @slow
 import { expect, test } from 'vitest';
-import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, Failure, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
 import { proxySettings } from '#proxy';
 import type { Tables } from '#quorum';
@@ -58,6 +58,7 @@ class Play {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings,
       mapLifeMs,

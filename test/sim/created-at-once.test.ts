@@ -1,7 +1,14 @@
 /** Several processes create one container concurrently, with devices that reply out of order. */
 // @slow
 import { expect, test } from 'vitest';
-import { defaultsOf, isFailure, seededRandom, silentLogger, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  isFailure,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 
@@ -16,6 +23,7 @@ async function race(exclusive: boolean) {
       ...world.cluster(),
       clock: world.clock,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       random: seededRandom(seed),
       settings: defaultsOf(objectSettings),

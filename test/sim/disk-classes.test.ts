@@ -6,6 +6,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   silentLogger,
   systemClock,
   unlimitedMemory,
@@ -65,6 +66,7 @@ async function start() {
     clock: systemClock,
     random: world.random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const service = createObjectService({ ...shared, settings: defaultsOf(objectSettings) });

@@ -5,6 +5,7 @@ import { snapshotBytes } from '#block-gateway/volume-bytes';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   silentLogger,
   systemClock,
   systemRandom,
@@ -30,6 +31,7 @@ export async function gatewayOver(
     random,
     compress: compressSync,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     metrics: createMetrics(),
     settings: smallSettings,

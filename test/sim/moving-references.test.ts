@@ -4,7 +4,14 @@
  */
 // @slow
 import { expect, test } from 'vitest';
-import { createMetrics, defaultsOf, isFailure, silentLogger, unlimitedMemory } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  isFailure,
+  noObservers,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import {
   type Container,
   ContainerRows,
@@ -78,6 +85,7 @@ class Scene {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings,
     };
@@ -117,6 +125,7 @@ class Scene {
       clock,
       settings: { ...defaultsOf(replicatorSettings), ...quick },
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
       referrers: objectReferrers,
       movingRows: { scopeOf: (row) => rows.scopeOf(row), read },

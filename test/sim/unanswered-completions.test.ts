@@ -1,7 +1,14 @@
 /** A completed upload's row reaches one device of three. It must not outlive its data. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { defaultsOf, type Failure, seededRandom, silentLogger, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  type Failure,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import { createObjectService, type ObjectService, objectSettings, type UploadRef } from '#objects';
 import { readAll } from '../../objects/object-service.contract.ts';
 import { TestReplicas } from '../../quorum/testing/world.ts';
@@ -51,6 +58,7 @@ function front(skewUs = 0): ObjectService {
     clock: world.clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings,
   };

@@ -7,7 +7,14 @@ import type { ServerResponse } from 'node:http';
 import { createServer, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { type Clock, silentLogger, systemClock, systemNet, systemRandom } from '#common';
+import {
+  type Clock,
+  noObservers,
+  silentLogger,
+  systemClock,
+  systemNet,
+  systemRandom,
+} from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import { until } from '#common/testing/until';
 import { type ApiSettings, apiSettings } from '#core/api/settings';
@@ -109,6 +116,7 @@ export async function startPebble(program = 'pebble') {
         baseAddress: { host: '127.0.0.1', portBase: port },
         settings: settingsWith(apiSettings, { ...settings, ...changes }),
         log: silentLogger,
+        observers: noObservers,
         clock,
         responseMsMax,
       }),

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, VirtualClock } from '#common';
+import { defaultsOf, noObservers, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
 import { wireSettings } from '../settings.ts';
 import { common, deviceNumber, nodePair, patientSettings } from '../testing/node-pair.ts';
@@ -25,6 +25,7 @@ test('a connection that stays silent is replaced as soon as a new one gets throu
     address: { host: '127.0.0.1', port: (relay.address() as AddressInfo).port },
     tls: 'plaintext',
     settings: { ...defaultsOf(wireSettings), ...patientSettings, transport: 'framed' },
+    observers: noObservers,
   });
   onTestFinished(async () => {
     await client.close();
@@ -57,6 +58,7 @@ test('a client that has reached another node of the cluster dials again', async 
     tls: 'plaintext',
     settings: { ...defaultsOf(wireSettings), ...patientSettings, transport: 'framed' },
     isOtherNode: (devices) => reported.push(devices) === 1,
+    observers: noObservers,
   });
   onTestFinished(async () => {
     await client.close();

@@ -15,7 +15,15 @@
  *    closed once they are unused.
  */
 
-import { backoffMs, Failure, Gate, type Logger, messageOf, unlessLate } from '#common';
+import {
+  backoffMs,
+  Failure,
+  Gate,
+  type Logger,
+  messageOf,
+  unlessLate,
+  type WorkObservers,
+} from '#common';
 import type { Greeting } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-transport.ts';
@@ -42,6 +50,7 @@ export interface NodeClientParts extends SocketTarget {
    */
   readonly isOtherNode?: ExchangeParts['isOtherNode'];
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 export interface LocalNodeSocket {
@@ -102,7 +111,7 @@ class Connection implements NodeClient {
     this.connect();
     const probe = async () => this.connected && (await this.current('control').probe());
     const onLongSilence = () => this.dialSpare();
-    const isIdle = () => parts.log.idleness?.isIdle === true;
+    const isIdle = () => parts.observers.idleness?.isIdle === true;
     const onTick = () => this.followIdleness(isIdle());
     const { clock } = parts;
     this.heartbeat = new Heartbeat({ clock, heartbeatMs, probe, onLongSilence, isIdle, onTick });

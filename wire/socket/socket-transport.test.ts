@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { defaultsOf, giveBack, VirtualClock } from '#common';
+import { defaultsOf, giveBack, noObservers, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
 import { connectNode } from '../client/node-client.ts';
 import { Encoder } from '../codec/encoder.ts';
@@ -170,7 +170,7 @@ describe('a framed socket', () => {
       const nearby = { address: { path: '/nowhere/wire.sock' }, tls: { secret: Buffer.alloc(32) } };
       const { address } = server;
       const parts = { ...common, address, nearby, tls: 'plaintext', settings } as const;
-      const client = connectNode({ ...parts, client: 'c' });
+      const client = connectNode({ ...parts, client: 'c', observers: noObservers });
       await until(() => client.connected);
       expect((await client.device(deviceNumber).status()).state).toBe('ok');
       await client.close();
@@ -260,7 +260,14 @@ describe('a server that falls silent', () => {
     const server = await silentServer(upTo);
     const settings = { ...defaultsOf(wireSettings), ...quick };
     const { address } = server;
-    const client = connectNode({ ...common, address, client: 'c', tls: 'plaintext', settings });
+    const client = connectNode({
+      ...common,
+      address,
+      client: 'c',
+      tls: 'plaintext',
+      settings,
+      observers: noObservers,
+    });
     const lost = { kind: 'unreachable', code: 'connection-lost' };
     await expect(client.device(1).status()).rejects.toMatchObject(lost);
     await client.close();

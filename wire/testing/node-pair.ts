@@ -6,10 +6,12 @@ import {
   type Address,
   defaultsOf,
   type Logger,
+  noObservers,
   silentLogger,
   systemClock,
   systemRandom,
   type VirtualClock,
+  type WorkObservers,
 } from '#common';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
 import { createCa, issueCertificate } from '../certificates.ts';
@@ -42,7 +44,7 @@ export interface NodePairOptions {
   readonly settings?: Partial<WireSettings>;
   readonly clientSettings?: Partial<WireSettings>;
   readonly log?: Logger;
-  readonly clientLog?: Logger;
+  readonly clientObservers?: WorkObservers;
   readonly balance?: ServeParts['balance'];
   readonly rowOwner?: ServeParts['rowOwner'];
   readonly service?: (device: MemoryDevice) => DeviceService;
@@ -79,7 +81,7 @@ export async function nodePair(options: NodePairOptions = {}): Promise<NodePair>
     clock,
     cluster: options.clientCluster ?? common.cluster,
     client: 'test',
-    log: options.clientLog ?? common.log,
+    observers: options.clientObservers ?? noObservers,
     address: server.address,
     tls: options.clientTls ?? 'plaintext',
     settings: { ...settings, ...options.clientSettings },

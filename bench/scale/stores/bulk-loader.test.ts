@@ -5,6 +5,7 @@ import { afterAll, expect, it } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -27,6 +28,7 @@ const open = () =>
     clock: systemClock,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
   });
 

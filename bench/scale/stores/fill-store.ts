@@ -12,6 +12,7 @@ import {
   assert,
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -248,6 +249,7 @@ function openFirstStore(folder: DataFolder, device: number): Promise<DeviceStore
     clock: systemClock,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
   });
 }

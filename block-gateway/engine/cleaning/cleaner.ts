@@ -73,11 +73,11 @@ export class Cleaner implements SegmentListener {
 
   start(): RunningJob {
     const { context, volumeId, pace } = this.options;
-    const { clock, log } = context;
+    const { clock, log, observers } = context;
     const work = { name: 'volume-reclaim', step: (signal: AbortSignal) => this.step(signal) };
     const subject = `volume ${volumeId}`;
     this.isDue = true;
-    const job = startJob(work, { clock, log, restRatio: 0, idleMs: 0, subject });
+    const job = startJob(work, { clock, log, observers, restRatio: 0, idleMs: 0, subject });
     return {
       stop: async () => {
         const stopped = job.stop();

@@ -82,7 +82,7 @@ export class Checkpointer implements SegmentListener {
       if (segment.number >= this.next) this.tailBytes += this.weightOf(segment);
     options.queue.listen(this);
     options.queue.signal.addEventListener('abort', () =>
-      reportSuccess(options.context.log, checkpointOf(options.volumeId)),
+      reportSuccess(options.context.observers, checkpointOf(options.volumeId)),
     );
   }
 
@@ -192,7 +192,7 @@ export class Checkpointer implements SegmentListener {
     if (queue.failure !== undefined) return;
     // The next boundary retries. Until then, recovery only has more segments to replay.
     context.log.warn({ err: error, volumeId }, 'volume checkpoint failed');
-    reportFailure(context.log, checkpointOf(volumeId), error);
+    reportFailure(context.observers, checkpointOf(volumeId), error);
   }
 
   private run(number: number, storeThrough = number): Promise<void> {
@@ -237,7 +237,7 @@ export class Checkpointer implements SegmentListener {
     const { referenceClock } = this.options.context;
     const heldSinceUs = referenceClock.heldSinceUs();
     const checkpoint = await this.store(snapshot);
-    reportSuccess(this.options.context.log, checkpointOf(this.options.volumeId));
+    reportSuccess(this.options.context.observers, checkpointOf(this.options.volumeId));
     await pins.exclusive(async () => {
       await this.point(checkpoint, snapshot, heldSinceUs).catch(referenceClock.observe);
       queue.drop(snapshot.next);

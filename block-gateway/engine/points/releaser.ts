@@ -31,10 +31,10 @@ export class Releaser {
 
   start(): RunningJob {
     const { context, volumeId } = this.options;
-    const { clock, log } = context;
+    const { clock, log, observers } = context;
     const work = { name: 'volume-release', step: () => this.step() };
     const pace = { restRatio: 0, idleMs: () => this.idleMs() };
-    this.job = startJob(work, { clock, log, ...pace, subject: `volume ${volumeId}` });
+    this.job = startJob(work, { clock, log, observers, ...pace, subject: `volume ${volumeId}` });
     return this.job;
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createLogger, Failure, WorkHealth } from '#common';
+import { Failure, WorkHealth } from '#common';
 import {
   advanceUntilSettled,
   EngineFixture,
@@ -8,10 +8,10 @@ import {
 } from '../../testing/engine-fixture.ts';
 
 test('failed uploads are no longer reported once the volume is taken over', async () => {
-  const log = createLogger({ level: 'silent' });
-  const world = new EngineFixture({ log });
+  const observers: { work?: WorkHealth } = {};
+  const world = new EngineFixture({ observers });
   const health = new WorkHealth(world.clock);
-  Object.assign(log, { work: health });
+  observers.work = health;
   await world.addVolume(1 << 20);
   const volume = await (await world.engine()).open(volumeId);
   let failure = new Failure('unreachable', 'no-quorum', 'No quorum');

@@ -43,7 +43,7 @@ export class Uploader implements SegmentListener {
     this.options = options;
     options.queue.listen(this);
     options.queue.signal.addEventListener('abort', () =>
-      reportSuccess(options.context.log, uploadOf(options.volumeId)),
+      reportSuccess(options.context.observers, uploadOf(options.volumeId)),
     );
   }
 
@@ -71,7 +71,7 @@ export class Uploader implements SegmentListener {
 
   onStored({ isDropped }: PendingSegment): void {
     const { context, volumeId } = this.options;
-    if (isDropped) reportSuccess(context.log, uploadOf(volumeId));
+    if (isDropped) reportSuccess(context.observers, uploadOf(volumeId));
   }
 
   /** The fill level of the shared pool or of this volume's limit, whichever is higher. */
@@ -129,7 +129,7 @@ export class Uploader implements SegmentListener {
         });
         if (pending.isDropped) return await context.blobs.delete(blobId);
         if (!frees) context.storeSpace.noteStored();
-        reportSuccess(context.log, uploadOf(volumeId));
+        reportSuccess(context.observers, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;
         this.savedBytes += savedBytes;
         if (queue.failure === undefined && !pending.isShort)
@@ -183,7 +183,7 @@ export class Uploader implements SegmentListener {
     if (pending.isDropped) return;
     const delayMs = backoffMs(attempt, { firstMs: 20, maxMs: context.settings.retryMsMax });
     context.log.warn({ err: error, volumeId, number, delayMs }, 'segment upload failed; retrying');
-    reportFailure(context.log, uploadOf(volumeId), error);
+    reportFailure(context.observers, uploadOf(volumeId), error);
     if (context.storeSpace.noteFailed(error)) queue.noteFull(pending);
     await queue.sleep(delayMs);
   }

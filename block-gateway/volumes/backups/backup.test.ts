@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -40,6 +41,7 @@ describe('backups', () => {
       random: seededRandom(1),
       settings: { ...smallSettings, segmentBytes: 64 * 1024 },
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       metrics: createMetrics(),
       gateway: 'gateway-1',

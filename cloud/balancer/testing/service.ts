@@ -1,6 +1,13 @@
 /** The load balancer service and the key manager on the database of a test's network service. */
 
-import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  noObservers,
+  silentLogger,
+  systemClock,
+  systemRandom,
+} from '#common';
 import { type ApiServer, startApiServer } from '#core/api';
 import { createOperations, operationSettings } from '#core/operations';
 import { createQuotas } from '#core/quotas';
@@ -32,6 +39,7 @@ export async function startBalancers({ state, networks }: TestNetwork): Promise<
     clock: systemClock,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
     quotas: createQuotas(state),
   };

@@ -165,9 +165,9 @@ export async function deleteDropped(core: ImageCore): Promise<void> {
     const work = { name: 'image data deletion', subject: `content ${row.id}` };
     try {
       await deleteOne(core, row);
-      reportSuccess(core.log, work);
+      reportSuccess(core.observers, work);
     } catch (error) {
-      reportFailure(core.log, work, error);
+      reportFailure(core.observers, work, error);
       // The next sweep retries this one, so continue with the others.
       core.log.warn({ err: error, contentId: row.id }, 'could not delete image data; will retry');
     }

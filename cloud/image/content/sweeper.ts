@@ -46,9 +46,9 @@ export class Sweeper {
       await removeExpiredTasks(core);
       await deleteDropped(core);
       this.isMeasured ||= await measureEarlierVolumes(core);
-      reportSuccess(core.log, { name: 'image cleanup' });
+      reportSuccess(core.observers, { name: 'image cleanup' });
     } catch (error) {
-      reportFailure(core.log, { name: 'image cleanup' }, error);
+      reportFailure(core.observers, { name: 'image cleanup' }, error);
       // The next sweep repeats it.
       if (!this.closed) core.log.error({ err: error }, 'image cleanup failed');
     }

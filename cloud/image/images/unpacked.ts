@@ -78,10 +78,10 @@ export async function measureEarlierVolumes(core: ImageCore): Promise<boolean> {
     try {
       const bytes = await volumes.dataBytes(id);
       await core.change((tx) => recordUnpacked(core, tx, id, bytes));
-      reportSuccess(core.log, work);
+      reportSuccess(core.observers, work);
     } catch (error) {
       // The next sweep retries this one.
-      reportFailure(core.log, work, error);
+      reportFailure(core.observers, work, error);
     }
   }
   return contents.length === 0;

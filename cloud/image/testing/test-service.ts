@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -74,7 +75,7 @@ export async function startImageTestService(
   } = {},
 ): Promise<ImageTestService> {
   const hook = options.hook ?? (async () => undefined);
-  const common = { clock: systemClock, log: silentLogger };
+  const common = { clock: systemClock, log: silentLogger, observers: noObservers };
   const path = join(remains.folder, 'state.sqlite');
   const migrations = [imageMigrations, operationMigrations, quotaMigrations, usageMigrations];
   await ensureMigratedFile(path, migrations);

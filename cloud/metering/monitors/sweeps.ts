@@ -65,7 +65,13 @@ function startMonitor(core: MeteringCore, recorder: Recording, monitor: Monitor)
       return 'idle' as const;
     },
   };
-  return startJob(work, { clock: core.clock, log: core.log, restRatio: 1, idleMs: pollMs });
+  return startJob(work, {
+    clock: core.clock,
+    log: core.log,
+    observers: core.observers,
+    restRatio: 1,
+    idleMs: pollMs,
+  });
 }
 
 export async function sweep(

@@ -2,7 +2,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { packSnappy, seededRandom, silentLogger, systemClock, unpackSnappy } from '#common';
+import {
+  noObservers,
+  packSnappy,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unpackSnappy,
+} from '#common';
 import { fetch } from '#common/testing/http';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 import { unlimited } from '../work/costs.ts';
@@ -166,6 +173,7 @@ it('forwards samples by remote write, retries, and drops the oldest when the que
       },
       clock,
       log: silentLogger,
+      observers: noObservers,
     });
     const measure = (value: number) =>
       writer.take(

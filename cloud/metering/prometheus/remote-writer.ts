@@ -11,6 +11,7 @@ import {
   messageOf,
   type RunningJob,
   startJob,
+  type WorkObservers,
 } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import type { OutgoingGate } from '#common/outgoing-gate';
@@ -28,6 +29,7 @@ export interface RemoteWriterParts {
   readonly outgoing?: OutgoingGate | undefined;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 interface Refusal {
@@ -79,8 +81,8 @@ export class RemoteWriter {
   }
 
   start(): RunningJob {
-    const { clock, log } = this.parts;
-    return startJob(this, { clock, log, restRatio: 0, idleMs: pollMs });
+    const { clock, log, observers } = this.parts;
+    return startJob(this, { clock, log, observers, restRatio: 0, idleMs: pollMs });
   }
 
   async step(signal: AbortSignal): Promise<'busy' | 'idle'> {

@@ -1,6 +1,13 @@
 /** The metering service on a scratch database, with measures in memory. */
 
-import { type Clock, defaultsOf, systemClock, type TaskPool, threadPool } from '#common';
+import {
+  type Clock,
+  defaultsOf,
+  noObservers,
+  systemClock,
+  type TaskPool,
+  threadPool,
+} from '#common';
 import { fetch } from '#common/testing/http';
 import type { Operations } from '#core/operations';
 import { meteringMigrations } from '#core/schemas/metering/migrations/index';
@@ -66,6 +73,7 @@ export async function startMeteringCloud(
         settings,
         holdsDeletions,
         pool,
+        observers: noObservers,
       });
       return { core, services: { '': meteringService(core, async (token) => callerOf(token)) } };
     },

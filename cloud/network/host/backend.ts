@@ -17,6 +17,7 @@ import {
   type Net,
   pollUntil,
   type Timer,
+  type WorkObservers,
 } from '#common';
 import { probeColumns, VipWatch } from '../balancing/vip-watch.ts';
 import type { NetworkCore } from '../core.ts';
@@ -57,6 +58,7 @@ export interface BackendOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** Holds sockets, databases and logs. A socket path has at most 107 characters. */
   readonly folder: string;
   readonly hosts: readonly HostPlan[];
@@ -103,7 +105,7 @@ export class NetworkBackend {
   constructor(options: BackendOptions) {
     this.options = options;
     this.up = options.up;
-    const { clock, log, core } = options;
+    const { clock, log, observers, core } = options;
     this.central = new OvnCentral(join(options.folder, 'c'), clock, core.random);
     const session = (name: string) => this.remote(name)?.asking;
     const shared = { clock, log, session, random: core.random, folder: this.central.folder };
@@ -138,6 +140,7 @@ export class NetworkBackend {
     this.supervision = new Supervision({
       clock,
       log,
+      observers,
       everyMs: superviseMs,
       onChecked: (started) => this.onChecked(started),
       failed: (error) =>

@@ -1,6 +1,6 @@
 /** The network of a compute host: supervises its daemons and serves the controller's calls. */
 
-import { messageOf } from '#common';
+import { messageOf, type WorkObservers } from '#common';
 import type { CallHandler } from '#wire';
 import { InstanceRoster } from './functions/messages.ts';
 import {
@@ -15,6 +15,7 @@ import type { MetadataHandler } from './metadata.ts';
 import { Supervision } from './supervision.ts';
 
 export interface NetworkHostParts extends Omit<LocalHostParts, 'handler' | 'whoIs'> {
+  readonly observers: WorkObservers;
   prepare(): Promise<void>;
   /** Forwards a guest's metadata request to the controller, which identifies the guest. */
   answer(guest: MetadataRequest, ...exchange: Parameters<MetadataHandler>): void;
@@ -31,7 +32,7 @@ const superviseMs = 1_000;
 const rearrangeMs = 10_000;
 
 export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
-  const { clock, log } = parts;
+  const { clock, log, observers } = parts;
   const host = new LocalHost({
     ...parts,
     handler: () => (request, response, client) =>
@@ -65,6 +66,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   const supervision = new Supervision({
     clock,
     log,
+    observers,
     everyMs: superviseMs,
     onChecked: (started) => {
       if (started.length > 0) log.warn({ started }, 'restarted network daemons that had exited');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { silentLogger, VirtualClock } from '#common';
+import { noObservers, silentLogger, VirtualClock } from '#common';
 import { Supervision } from './supervision.ts';
 
 test('a slow part and a failing part do not delay the checks of the others', async () => {
@@ -8,6 +8,7 @@ test('a slow part and a failing part do not delay the checks of the others', asy
   const failures: unknown[] = [];
   const supervision = new Supervision({
     log: silentLogger,
+    observers: noObservers,
     clock,
     everyMs: 1000,
     onChecked: (names) => started.push(...names),

@@ -1,5 +1,12 @@
 /** Checks each part of a network on its own timer, so a slow one delays no other's restart. */
-import { type Clock, type Logger, reportFailure, reportSuccess, type Timer } from '#common';
+import {
+  type Clock,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  type Timer,
+  type WorkObservers,
+} from '#common';
 
 export interface Supervised {
   /** Starts the daemons that are not running, and returns their names. */
@@ -8,6 +15,7 @@ export interface Supervised {
 
 export interface SupervisionParts {
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly clock: Clock;
   /** From the end of one check to the start of the next. */
   readonly everyMs: number;
@@ -48,10 +56,10 @@ export class Supervision {
     try {
       this.parts.onChecked(await part.ensure());
       this.failing.delete(part);
-      if (this.failing.size === 0) reportSuccess(this.parts.log, work);
+      if (this.failing.size === 0) reportSuccess(this.parts.observers, work);
     } catch (error) {
       this.failing.add(part);
-      reportFailure(this.parts.log, work, error);
+      reportFailure(this.parts.observers, work, error);
       this.parts.failed(error);
     }
   }

@@ -5,7 +5,14 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defaultsOf, silentLogger, systemClock, systemNet, systemRandom } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  silentLogger,
+  systemClock,
+  systemNet,
+  systemRandom,
+} from '#common';
 import { until } from '#common/testing/until';
 import { createQuotas, quotaMigrations } from '#core/quotas';
 import { networkMigrations } from '#core/schemas/network/migrations';
@@ -44,7 +51,7 @@ beforeAll(async () => {
   await run('ovsdb-tool', ['create', join(folder, 'nb.db'), schema]);
   await server.ensure();
   const state = await database.open([networkMigrations, quotaMigrations, usageMigrations]);
-  const common = { clock: systemClock, log: silentLogger };
+  const common = { clock: systemClock, log: silentLogger, observers: noObservers };
   core = createCore({
     state,
     quotas: createQuotas(state),

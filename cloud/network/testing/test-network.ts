@@ -1,5 +1,6 @@
 /** A network service for tests, with tokens of the form `project/role,role/user`. */
 
+import { noObservers } from '#common';
 import { type Overrides, settingsWith } from '#common/testing/settings';
 import type { NewEvent } from '#core/journal';
 import { type NetworkTables, networkMigrations } from '#core/schemas/network/migrations';
@@ -67,6 +68,7 @@ export async function openTestNetwork(
           { makeKey: async () => ({ key, sealed: '' }), openKey: async () => key },
           parts.random,
         ),
+        observers: noObservers,
       });
       await networks.ensurePublic('root', '172.24.4.0/24');
       return { networks, services: { '/network': networks.service } };

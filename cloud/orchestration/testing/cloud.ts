@@ -5,6 +5,7 @@ import {
   createMetrics,
   defaultsOf,
   inProcessPool,
+  noObservers,
   silentLogger,
   systemClock,
   systemRandom,
@@ -55,7 +56,12 @@ export function openOrchestration(
   reached?: (point: string) => void,
   own: Partial<CoreOptions> = {},
 ) {
-  const common = { clock: systemClock, random: systemRandom, log: silentLogger };
+  const common = {
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const operations = createOperations({
     state,
     settings: { ...defaultsOf(operationSettings), pollMs: 200, retryMs: 1 },
@@ -106,6 +112,7 @@ const coreParts = (
   clock: systemClock,
   random: systemRandom,
   log: silentLogger,
+  observers: noObservers,
 });
 
 export const coreFor = (...parts: Parameters<typeof coreParts>): StackCore =>

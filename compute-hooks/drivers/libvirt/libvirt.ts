@@ -11,6 +11,7 @@ import {
   pollUntil,
   type RunningJob,
   startJob,
+  type WorkObservers,
 } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { tryTool } from '#common/system/tools';
@@ -33,6 +34,7 @@ export interface LibvirtOptions {
   readonly pollMs: number;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   prepare(): Promise<void>;
 }
 
@@ -66,10 +68,10 @@ export abstract class Libvirt<Options extends LibvirtOptions>
     this.options = options;
     fs.mkdirSync(options.folder, { recursive: true, mode: 0o700 });
     this.watched = new Set(guestsIn(options.folder));
-    const { clock, log, pollMs: idleMs } = options;
+    const { clock, log, observers, pollMs: idleMs } = options;
     this.watcher = startJob(
       { name: 'libvirt guest check', step: () => this.poll() },
-      { clock, log, idleMs, restRatio: 10 },
+      { clock, log, observers, idleMs, restRatio: 10 },
     );
   }
 

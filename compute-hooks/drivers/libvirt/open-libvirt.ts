@@ -1,5 +1,5 @@
 /** Opens the driver for the hypervisor of `compute.libvirtUri`. */
-import type { Clock, Logger, Net } from '#common';
+import type { Clock, Logger, Net, WorkObservers } from '#common';
 import type { ComputeSettings } from '#core/schemas/compute/settings';
 import type { Hypervisor } from '../driver.ts';
 import { QemuHost } from '../qemu/host.ts';
@@ -14,6 +14,7 @@ export async function openLibvirt(
     readonly clock: Clock;
     readonly net: Net;
     readonly log: Logger;
+    readonly observers: WorkObservers;
     prepare(): Promise<void>;
   },
 ): Promise<Hypervisor> {

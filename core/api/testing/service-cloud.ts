@@ -6,6 +6,7 @@ import {
   defaultsOf,
   type Logger,
   type Metrics,
+  noObservers,
   type Random,
   silentLogger,
   systemClock,
@@ -110,6 +111,7 @@ export async function startServiceCloud<S>(
     clock: options.clock ?? systemClock,
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
   };
   const metrics: Metrics = createMetrics();
   const migrations = [operationMigrations, quotaMigrations, ...options.migrations];

@@ -1,6 +1,14 @@
 /** Identity in the data plane: uses the local copy, and calls the control plane for the rest. */
 
-import { Failure, isFailure, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
+import {
+  Failure,
+  isFailure,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  unlessLate,
+  type WorkObservers,
+} from '#common';
 import type { Parent } from '#common/credentials';
 import { findFact } from '../facts/facts.ts';
 import type { Identity, IdentitySource } from '../identity.ts';
@@ -30,6 +38,7 @@ export interface FollowerOptions extends CopyReaderOptions {
   /** On a cluster the file itself may be stale, so it is used only while this lease is current. */
   readonly lease?: () => { isCurrent(): boolean; confirm(): Promise<void> } | undefined;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 /** Log-ins queue for password hashes. */
@@ -184,11 +193,11 @@ export class IdentityFollower implements ObjectIdentity {
   }
 
   private async copy(): Promise<CopiedIdentity> {
-    const { clock, log, path } = this.options;
+    const { clock, log, observers, path } = this.options;
     if (this.lost !== undefined && clock.monotonicMs() < this.lost.untilMs) throw this.lost.failure;
     try {
       const copy = await this.reader.catchUp();
-      if (this.lost !== undefined) reportSuccess(log, work);
+      if (this.lost !== undefined) reportSuccess(observers, work);
       this.lost = undefined;
       return copy;
     } catch (cause) {
@@ -204,7 +213,7 @@ export class IdentityFollower implements ObjectIdentity {
           { err: failure },
           'the copy of identity is unreadable; S3 and Swift answer 503 until it is rewritten',
         );
-      reportFailure(log, work, failure);
+      reportFailure(observers, work, failure);
       this.lost = { failure, untilMs: clock.monotonicMs() + retryMs };
       void this.requestRepair();
       throw failure;

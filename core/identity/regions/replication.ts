@@ -137,7 +137,7 @@ export class IdentityReplication {
     core.isHome = () => link.view().then(({ home, self }) => home === self);
     this.job = startJob(
       { name: 'identity replication', step: () => this.tick() },
-      { clock: core.clock, log: core.log, restRatio: 0, idleMs: tickMs },
+      { clock: core.clock, log: core.log, observers: core.observers, restRatio: 0, idleMs: tickMs },
     );
   }
 

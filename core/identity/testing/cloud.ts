@@ -8,6 +8,7 @@ import {
   createMetrics,
   defaultsOf,
   type Logger,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
@@ -84,6 +85,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
     clock,
     random,
     log,
+    observers: noObservers,
   });
   const server = await startApiServer({
     services: { '': identity.service, '/identity': identity.service },

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import {
   Failure,
   MemoryDisk,
+  noObservers,
   readWhole,
   replaceWhole,
   silentLogger,
@@ -102,6 +103,7 @@ export class Planes {
       clock: this.clock,
       random: systemRandom,
       log: silentLogger,
+      observers: noObservers,
       isShared: this.database.engine === 'postgres',
       source: {
         publishIdentity: (how) => overLink(how, (source) => source.publishIdentity(how)),

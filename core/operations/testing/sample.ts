@@ -9,10 +9,12 @@ import {
   defaultsOf,
   Failure,
   type Logger,
+  noObservers,
   silentLogger,
   systemClock,
   systemDisk,
   systemRandom,
+  type WorkObservers,
 } from '#common';
 import { openState, type State, stateSettings } from '#core/state';
 import { openInSameThread } from '../../state/testing/same-thread.ts';
@@ -107,6 +109,7 @@ export async function openSample(
     readonly owner?: string;
     readonly clock?: Clock;
     readonly log?: Logger;
+    readonly observers?: WorkObservers;
     readonly reached?: (point: string) => void;
     /** Defaults to SQLite in the folder. */
     readonly state?: State;
@@ -130,6 +133,7 @@ export async function openSample(
     clock: options.clock ?? systemClock,
     random: systemRandom,
     log: options.log ?? silentLogger,
+    observers: options.observers ?? noObservers,
     metrics: createMetrics(),
     ...(options.reached === undefined ? {} : { reached: options.reached }),
   });

@@ -1,6 +1,6 @@
 /** The key manager on a scratch database, with data keys in memory. */
 
-import { type BackgroundWork, defaultsOf, systemRandom } from '#common';
+import { type BackgroundWork, defaultsOf, noObservers, systemRandom } from '#common';
 import type { AnyTransaction } from '#core/state';
 import { type Call, startServiceCloud, testUserOf } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
@@ -49,6 +49,7 @@ export async function startSecretCloud(
         keyUsers,
         settings: defaultsOf(secretSettings),
         authenticate: async (token) => callerOf(token),
+        observers: noObservers,
       });
       return { forVolumes, copying, services: { '': service } };
     },

@@ -58,13 +58,13 @@ export class MirrorJobs {
   private readonly running = new Map<readonly MirrorRow[], Promise<void>>();
 
   constructor(store: MirrorStore) {
-    const { clock, log, settings } = store.core;
+    const { clock, log, observers, settings } = store.core;
     this.store = store;
     this.verifier = new Verifier(store);
     this.tickMs = Math.min(1_000, settings.mirrorIntervalMs / 10);
     this.scheduler = startJob(
       { name: 'volume mirrors', step: (signal) => this.schedule(signal) },
-      { clock, log, restRatio: 0, idleMs: this.tickMs },
+      { clock, log, observers, restRatio: 0, idleMs: this.tickMs },
     );
   }
 

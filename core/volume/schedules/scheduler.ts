@@ -52,12 +52,12 @@ export class Scheduler {
   }
 
   start(opened: AsyncDisposableStack): void {
-    const { clock, log, operations, onScheduled } = this.core;
+    const { clock, log, observers, operations, onScheduled } = this.core;
     const { restore } = operations;
     const isPaused = () => !restore.isChecked || restore.checkResource !== undefined;
     const job = startJob(
       { name: 'snapshot-schedules', step: (signal) => this.step(signal) },
-      { clock, log, restRatio: 1, idleMs: () => this.idleMs, isPaused },
+      { clock, log, observers, restRatio: 1, idleMs: () => this.idleMs, isPaused },
     );
     onScheduled.push(job.wake);
     opened.defer(() => job.stop());

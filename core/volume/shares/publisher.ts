@@ -7,6 +7,7 @@ import {
   startJob,
   unlessLate,
   type WakeableJob,
+  type WorkObservers,
 } from '#common';
 import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
 import type { Db } from '../database.ts';
@@ -23,6 +24,7 @@ interface PublisherParts {
   readonly engine: VolumeEngine;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
 }
 
 /** Each is a mount with two small processes. */
@@ -51,11 +53,11 @@ export class SharePublisher {
 
   wake(): void {
     if (this.isClosed) return;
-    const { clock, log } = this.core;
+    const { clock, log, observers } = this.core;
     this.job?.wake();
     this.job ??= startJob(
       { name: 'share plan', step: () => this.publish().then(() => 'idle') },
-      { clock, log, restRatio: 0, idleMs: () => (this.planned > 0 ? 2_000 : 60_000) },
+      { clock, log, observers, restRatio: 0, idleMs: () => (this.planned > 0 ? 2_000 : 60_000) },
     );
   }
 

@@ -1,6 +1,6 @@
 /** The volume API on a scratch database, with an in-memory engine that stores no data. */
 
-import { type Clock, defaultsOf, Failure } from '#common';
+import { type Clock, defaultsOf, Failure, noObservers } from '#common';
 import type { ImageSource, NewImage, ServerVolumes } from '#core/api';
 import type { Operations } from '#core/operations';
 import type { State } from '#core/state';
@@ -192,6 +192,7 @@ export async function startVolumeCloud(
         },
         space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
         authenticate: async (token) => testUserOf(token),
+        observers: noObservers,
       });
       return { ...storage, services: { '': service } };
     },

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { silentLogger, VirtualClock } from '#common';
+import { noObservers, silentLogger, VirtualClock } from '#common';
 import type { MemberCore } from '../member-core.ts';
 import { AddressExchange } from './address-exchange.ts';
 import type { Beacon } from './link-beacon.ts';
@@ -17,6 +17,7 @@ test("a flood of beacons opens few connections, and does not displace a member's
   const core = {
     clock,
     log: silentLogger,
+    observers: noObservers,
     settings: { memberTimeoutMs: 60_000 },
     reports: { add: () => {} },
     mesh: { self, others, list: () => [self, linked, missing], accept: () => {} },

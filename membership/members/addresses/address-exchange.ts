@@ -68,10 +68,10 @@ export class AddressExchange {
   }
 
   start(opened: AsyncDisposableStack): void {
-    const { clock, log } = this.core;
+    const { clock, log, observers } = this.core;
     opened.defer(() => this.beacon?.close());
     const run = () => this.round();
-    repeatPoll({ clock, log, name: 'finding members', everyMs: roundMs, run }, opened);
+    repeatPoll({ clock, log, observers, name: 'finding members', everyMs: roundMs, run }, opened);
   }
 
   /** For `pileus node find`. Returns the name of the member at `host`. */

@@ -78,10 +78,10 @@ export class ControllerRole {
     const shareFiles = async () => {
       if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
     };
-    const { clock, log } = core;
-    repeatPoll({ clock, log, name: 'leadership', everyMs: 1_000, run: resume }, opened);
+    const { clock, log, observers } = core;
+    repeatPoll({ clock, log, observers, name: 'leadership', everyMs: 1_000, run: resume }, opened);
     const name = 'distribution of shared files';
-    repeatPoll({ clock, log, name, everyMs: 3_000, run: shareFiles }, opened);
+    repeatPoll({ clock, log, observers, name, everyMs: 3_000, run: shareFiles }, opened);
   }
 
   /** Has the controller admit a machine, and returns the cluster record for it. */
@@ -98,6 +98,6 @@ function startControllerWork(
   parts.data.change.start(work);
   work.defer(parts.disconnectNodes);
   const run = (signal: AbortSignal) => reconciler.step(signal);
-  const { clock, log } = parts.core;
-  repeatPoll({ clock, log, name: 'forming the ring', everyMs: 500, run }, work);
+  const { clock, log, observers } = parts.core;
+  repeatPoll({ clock, log, observers, name: 'forming the ring', everyMs: 500, run }, work);
 }

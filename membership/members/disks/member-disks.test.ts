@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { silentLogger, VirtualClock } from '#common';
+import { noObservers, silentLogger, VirtualClock } from '#common';
 import { MemberDisks } from './member-disks.ts';
 
 test.each([
@@ -20,6 +20,7 @@ test.each([
     const masterKeys = { findKeyOfRecord: () => undefined };
     const core = {
       log: silentLogger,
+      observers: noObservers,
       mesh: { self: { id: 'self' } },
       membership: { local: new Map([[0, {}]]) },
       record: { value: { members: [member] }, state: { committed: entry, accepted: entry } },

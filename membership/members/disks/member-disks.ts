@@ -41,9 +41,9 @@ export class MemberDisks {
   }
 
   start(opened: AsyncDisposableStack): void {
-    const { clock, log } = this.parts.core;
+    const { clock, log, observers } = this.parts.core;
     const run = () => this.review();
-    repeatPoll({ clock, log, name: 'recording of disks', everyMs: 1_000, run }, opened);
+    repeatPoll({ clock, log, observers, name: 'recording of disks', everyMs: 1_000, run }, opened);
   }
 
   /** Reads no disk while the record is right and has been copied. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { type CopyVersion, IdentityReplica } from './identity-replica.ts';
 
 test('changes that arrive while a version is being stored share the next one', async () => {
@@ -19,6 +19,7 @@ test('changes that arrive while a version is being stored share the next one', a
     self: 'm1',
     clock: systemClock,
     log: silentLogger,
+    observers: noObservers,
     store,
     others: () => [],
     entry: () => ({ ...position, controller: 'm1', voters: ['m1'], formerVoters: ['m1'] }),

@@ -18,6 +18,7 @@ import {
   pollUntil,
   reportFailure,
   reportSuccess,
+  type WorkObservers,
 } from '#common';
 import {
   type Electorate,
@@ -40,6 +41,7 @@ export interface ReplicaParts {
   readonly self: string;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly store: {
     readonly version: CopyVersion;
     setVersion(version: CopyVersion): Promise<void>;
@@ -106,15 +108,15 @@ export class IdentityReplica {
     answer: { readonly accepted: Electorate; readonly identity: CopyVersion },
     sentMs: number,
   ): Promise<void> {
-    const { store, log } = this.parts;
+    const { store, observers } = this.parts;
     const { accepted, identity: version } = answer;
     if (isNewer(accepted, this.newestHeard ?? this.parts.entry())) this.newestHeard = accepted;
     // A member without a copy does not count towards a lease.
     if (version.term === 0) return;
     if (isNewerCopy(version, store.version) && this.lock.waiting === 0)
       await this.catchUp(member, version).then(
-        () => reportSuccess(log, work),
-        (error: unknown) => reportFailure(log, work, error),
+        () => reportSuccess(observers, work),
+        (error: unknown) => reportFailure(observers, work, error),
       );
     if (!isNewerCopy(version, store.version))
       this.confirmedMs.set(member, Math.max(sentMs, this.confirmedMs.get(member) ?? sentMs));

@@ -1,6 +1,6 @@
 /** Connects `IdentityReplica` to the copy's file and to the other members. */
 
-import { type Clock, Failure, type Logger, unlessLate } from '#common';
+import { type Clock, Failure, type Logger, unlessLate, type WorkObservers } from '#common';
 import type { CopyEnd, CopyPart, CopyTransfer } from '#core/identity/follower';
 import type { ClusterRecord } from '../../record/cluster-record.ts';
 import type { ReplicatedRecord } from '../../record/replicated-record.ts';
@@ -19,6 +19,7 @@ export interface IdentityParts {
   readonly mesh: Mesh;
   readonly record: ReplicatedRecord<ClusterRecord>;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** Makes the data plane read the file again. */
   changed(): Promise<void>;
 }
@@ -56,6 +57,7 @@ export function openIdentity({
   mesh,
   record,
   log,
+  observers,
   changed,
 }: IdentityParts): MemberIdentity {
   const { file } = storage;
@@ -79,6 +81,7 @@ export function openIdentity({
   const replica: IdentityReplica = new IdentityReplica({
     self,
     log,
+    observers,
     store,
     clock,
     others: () => [...mesh.others.keys()],

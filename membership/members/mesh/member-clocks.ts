@@ -115,7 +115,7 @@ export class MemberClocks implements ClusterClocks {
     const differs = (timeUs: number | null) =>
       timeUs === null || Math.abs(wallUs - timeUs) > toleranceUs;
     if (history !== 'steady' || differs(exactUs) || differs(machine.wallUs()))
-      noteActivity(this.core.log);
+      noteActivity(this.core.observers);
     return reading;
   }
 

@@ -9,6 +9,7 @@ import { expect, test } from 'vitest';
 import {
   defaultsOf,
   isFailure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -49,6 +50,7 @@ async function open({ rows }: Name, versioning = 'enabled') {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     soleCoordinator: true,
     settings: defaultsOf(objectSettings),

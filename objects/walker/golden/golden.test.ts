@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
+import { noObservers } from '#common';
 import { hookedService } from '../../testing/hooked-service.ts';
 import { type Marker, walkBuckets } from '../walk-buckets.ts';
 
@@ -14,7 +15,7 @@ test('a walk resumes from the stored positions of its round and its bucket', asy
   await objects.records.put(key, record.replace('CONTAINER-ID', container.id));
   const markers: Marker[] = [];
   await walkBuckets(
-    { objects, clock: context.clock, log: context.log },
+    { objects, clock: context.clock, log: context.log, observers: noObservers },
     {
       name: 'lifecycle',
       everyMs: 1_000,

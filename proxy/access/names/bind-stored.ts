@@ -10,7 +10,9 @@ import type { NameSources } from './find-holders.ts';
 import { holdersField } from './holders.ts';
 import { policyNames } from './named-documents.ts';
 
-export interface BindingParts extends NameSources, Pick<JobOptions, 'clock' | 'log' | 'isPaused'> {
+export interface BindingParts
+  extends NameSources,
+    Pick<JobOptions, 'clock' | 'log' | 'observers' | 'isPaused'> {
   readonly objects: Pick<ObjectService, 'accounts' | 'containers' | 'records'>;
   readonly resellerPrefixes: readonly string[];
   projectIds(): Promise<readonly string[]>;
@@ -20,7 +22,7 @@ export interface BindingParts extends NameSources, Pick<JobOptions, 'clock' | 'l
 const everyMs = 86_400_000;
 
 export function startNameBinding(parts: BindingParts): RunningJob {
-  const { clock, log, isPaused } = parts;
+  const { clock, log, observers, isPaused } = parts;
   let round: AsyncGenerator<void> | undefined;
   const step = async () => {
     const running = round ?? bindStoredNames(parts);
@@ -30,7 +32,7 @@ export function startNameBinding(parts: BindingParts): RunningJob {
     round = running;
     return 'busy';
   };
-  const options = { clock, log, isPaused, restRatio: 3, idleMs: everyMs };
+  const options = { clock, log, observers, isPaused, restRatio: 3, idleMs: everyMs };
   return startJob({ name: 'binding of names', step }, options);
 }
 

@@ -1,6 +1,6 @@
 /** A name grants only to whoever had it when the policy or the ACL was stored. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { updateNamed } from '../../../objects/testing/update-named.ts';
 import { type Authenticator, memberOf } from '../../authenticator.ts';
@@ -244,7 +244,13 @@ test('the names that an earlier release has stored are bound to their present ho
     (await swift('GET', '?format=json', { 'x-auth-token': name })).status,
     (await assume('old', as(name))).status,
   ];
-  const parts = { objects, authenticator, clock: systemClock, log: silentLogger };
+  const parts = {
+    objects,
+    authenticator,
+    clock: systemClock,
+    log: silentLogger,
+    observers: noObservers,
+  };
   const bind = async () => {
     const round = bindStoredNames({
       ...parts,

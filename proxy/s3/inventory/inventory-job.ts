@@ -1,7 +1,7 @@
 /** Writes inventories daily, weekly and when they are configured, one file per visit. */
 
 import { hash } from 'node:crypto';
-import { isInFuture, type Logger } from '#common';
+import { isInFuture, type Logger, type WorkObservers } from '#common';
 import {
   type Container,
   indexedContainers,
@@ -29,7 +29,7 @@ export const inventoryDuty = 'inventory';
 const dayMs = 86_400_000;
 
 export function inventoryWork(
-  context: ReportContext & { readonly log: Logger },
+  context: ReportContext & { readonly log: Logger; readonly observers: WorkObservers },
   everyMs = 60_000,
 ): RecurringWalker {
   const { workIndex } = context.objects;

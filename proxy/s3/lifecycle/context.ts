@@ -1,5 +1,5 @@
 /** The context shared by the lifecycle phases. */
-import type { Clock, Gate, Logger } from '#common';
+import type { Clock, Gate, Logger, WorkObservers } from '#common';
 import type { ObjectService, Skipped } from '#objects';
 import type { RequestRecorder } from '../../request-log/recorder.ts';
 import type { Notifier } from '../notify/notifier.ts';
@@ -9,6 +9,7 @@ export interface LifecycleParts {
   readonly objects: ObjectService;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly notifier: Notifier;
   readonly requests?: Pick<RequestRecorder, 'addExpiry'> | undefined;
   readonly settings: Pick<S3Settings, 'lifecycleDayS' | 'lifecycleRestS' | 'storageClasses'>;

@@ -4,6 +4,7 @@ import {
   defaultsOf,
   Failure,
   Gate,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -45,6 +46,7 @@ async function bucketOf(
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     settings: defaultsOf(objectSettings),
   };

@@ -1,6 +1,13 @@
 /** The cost of a lifecycle round, and its resumption after a restart. */
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import {
   createObjectService,
   holdLifecycle,
@@ -29,6 +36,7 @@ function open() {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const settings = defaultsOf(objectSettings);
@@ -169,6 +177,7 @@ test('a handoff device that is down holds up only the deletions that must ask it
     clock: world.clock,
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const { tables, blobs } = world.cluster();

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -36,6 +37,7 @@ async function bucket(versioning: string | undefined, action: string, filter = '
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     soleCoordinator: true,
     deviceCount: () => 3,
@@ -78,6 +80,7 @@ async function bucket(versioning: string | undefined, action: string, filter = '
       const work = lifecycleWork({
         clock,
         log: silentLogger,
+        observers: noObservers,
         notifier: silentNotifier,
         objects: { ...service, objects: { ...objects, delete: remove } },
         settings: { ...defaultsOf(s3Settings), lifecycleDayS: dayMs / 1000 },

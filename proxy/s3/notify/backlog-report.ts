@@ -3,13 +3,13 @@ import {
   Counter,
   Gauge,
   type JobTracker,
-  type Logger,
   type Metrics,
   reportFailure,
   reportSuccess,
   sumOf,
   trackJob,
   type Work,
+  type WorkObservers,
 } from '#common';
 import type { QueueSummary } from './event-queue.ts';
 
@@ -33,13 +33,16 @@ export class BacklogReport {
   readonly refused: Counter<'target'>;
   private readonly lost: Counter;
   private readonly backlog: Gauge<'target'>;
-  private readonly log: Logger;
+  private readonly observers: WorkObservers;
   private readonly jobs = new Map<string, JobTracker>();
 
-  constructor({ log, metrics }: { readonly log: Logger; readonly metrics: Metrics }) {
+  constructor({
+    observers,
+    metrics,
+  }: { readonly observers: WorkObservers; readonly metrics: Metrics }) {
     const registers = [metrics];
     const labelNames = ['target'] as const;
-    this.log = log;
+    this.observers = observers;
     this.backlog = new Gauge({
       name: 'pileus_s3_notifications_backlog',
       help: 'Notifications of the whole cluster that a target has not accepted yet.',
@@ -75,7 +78,7 @@ export class BacklogReport {
       job.close();
       this.jobs.delete(target);
       this.backlog.set({ target }, 0);
-      reportSuccess(this.log, deliveryTo(target));
+      reportSuccess(this.observers, deliveryTo(target));
     }
     for (const [target, ofTarget] of waiting) {
       const size = sumOf(ofTarget.map((queue) => queue.size));
@@ -83,12 +86,13 @@ export class BacklogReport {
         ? ofTarget.find((queue) => queue.error !== undefined)?.error
         : 'The target is not configured, and its events are discarded after a day';
       const job = this.jobs.getOrInsertComputed(target, () =>
-        trackJob(this.log, { name, subject: `target ${target}` }),
+        trackJob(this.observers, { name, subject: `target ${target}` }),
       );
       job.report({ done: size, unit: 'events waiting', pausedBecause: error });
       this.backlog.set({ target }, size);
-      if (error === undefined) reportSuccess(this.log, deliveryTo(target));
-      else reportFailure(this.log, deliveryTo(target), new Error(`${error} (${size} waiting)`));
+      if (error === undefined) reportSuccess(this.observers, deliveryTo(target));
+      else
+        reportFailure(this.observers, deliveryTo(target), new Error(`${error} (${size} waiting)`));
     }
   }
 
@@ -100,6 +104,6 @@ export class BacklogReport {
       bucket === undefined
         ? workOf('audit records of a removed target are discarded', 'read them with `pileus audit`')
         : workOf(`events of bucket ${bucket} are lost`, remedy);
-    reportFailure(this.log, { ...work, isCertain: true }, error);
+    reportFailure(this.observers, { ...work, isCertain: true }, error);
   }
 }

@@ -11,6 +11,7 @@ import {
   type Metrics,
   type Random,
   unlessLate,
+  type WorkObservers,
 } from '#common';
 import { type OutgoingGate, passGate } from '#common/outgoing-gate';
 import type { ObjectService, Records } from '#objects';
@@ -45,6 +46,7 @@ export interface CourierOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly metrics: Metrics;
 }
 

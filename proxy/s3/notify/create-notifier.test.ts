@@ -2,13 +2,13 @@
 // @slow
 import { expect, test } from 'vitest';
 import {
-  createLogger,
   createMetrics,
   defaultsOf,
   Failure,
   isFailure,
   type Random,
   seededRandom,
+  silentLogger,
   unlimitedMemory,
   VirtualClock,
   WorkHealth,
@@ -97,7 +97,7 @@ class Worker {
     const { clock, random, cluster } = world;
     this.world = world;
     this.health = new WorkHealth(clock);
-    const log = createLogger({ level: 'silent', work: this.health });
+    const observers = { work: this.health };
     const slow =
       (call: (...values: never[]) => Promise<unknown>, isWrite: boolean) =>
       async (...values: never[]) => {
@@ -111,7 +111,7 @@ class Worker {
       slow(call, /^(put|delete|update)$/.test(name)),
     ]);
     const tables: Tables = Object.fromEntries(calls);
-    const shared = { clock, random, log, memoryBudget: unlimitedMemory };
+    const shared = { clock, random, log: silentLogger, observers, memoryBudget: unlimitedMemory };
     const settings = defaultsOf(objectSettings);
     this.objects = createObjectService({ ...shared, tables, blobs: cluster.blobs, settings });
     this.notifier = createNotifier({

@@ -58,7 +58,7 @@ export class QueueWorker {
 
   private wake(): void {
     if (this.isClosed) return;
-    const { clock, log } = this.options;
+    const { clock, log, observers } = this.options;
     const step = () => this.maintain().then(() => 'idle' as const);
     const idleMs = () => {
       this.isResting = !this.isWatching && this.queues.isIdle;
@@ -68,7 +68,7 @@ export class QueueWorker {
     this.job?.wake();
     this.job ??= startJob(
       { name: 'notification queues', step },
-      { clock, log, restRatio: 0, idleMs },
+      { clock, log, observers, restRatio: 0, idleMs },
     );
   }
 

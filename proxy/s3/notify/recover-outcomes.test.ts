@@ -1,6 +1,13 @@
 /** An unacknowledged change on one replica of three has an event if it ever takes effect. */
 import { describe, expect, test } from 'vitest';
-import { createMetrics, defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  Failure,
+  noObservers,
+  silentLogger,
+  unlimitedMemory,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
 import type { RowKey } from '#wire';
@@ -18,6 +25,7 @@ function startWorker(world: TestReplicas, heard: string[]) {
     clock: world.clock,
     random: world.random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const { tables, blobs } = world.cluster();

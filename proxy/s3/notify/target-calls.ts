@@ -1,6 +1,6 @@
 /** What the control plane does with targets: the operator's commands, and the audit log. */
 
-import { assert, createMetrics, inParallel } from '#common';
+import { assert, createMetrics, inParallel, type WorkObservers } from '#common';
 import type { MasterSecret } from '#common/crypto/master-keys';
 import { auditAccount } from './queue-entry.ts';
 import { QueueWorker, type QueueWorkerOptions } from './queue-worker.ts';
@@ -17,7 +17,7 @@ const refreshMs = 60_000;
 const writesInFlightMax = 16;
 
 export function targetCalls(
-  parts: Parts & { readonly secret: MasterSecret },
+  parts: Parts & { readonly secret: MasterSecret; readonly observers: WorkObservers },
   opened: AsyncDisposableStack,
 ) {
   const { targets, targetAdmin: admin } = openTargets({ ...parts, refreshMs });

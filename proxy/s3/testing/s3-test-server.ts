@@ -5,6 +5,7 @@ import {
   createMetrics,
   type Logger,
   type MemoryBudget,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -122,6 +123,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
   const shared = {
     clock,
     log: options.log ?? silentLogger,
+    observers: noObservers,
     memoryBudget: options.memoryBudget ?? unlimitedMemory,
     random,
     requests,

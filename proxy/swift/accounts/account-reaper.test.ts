@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock, unlimitedMemory } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  unlimitedMemory,
+} from '#common';
 import { createObjectService, objectSettings, withVersioning } from '#objects';
 import { allowHandoffs } from '../../../objects/testing/allow-handoffs.ts';
 import { hookedService } from '../../../objects/testing/hooked-service.ts';
@@ -11,6 +18,7 @@ test('a deleted account keeps its locked versions, and shows them again', async 
     clock: systemClock,
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createMemoryCluster(base.random, base.clock);
@@ -46,7 +54,7 @@ test.each([
   const system = { [deletedField]: String(clock.latestUs()) };
   await queueAccountForReaping({ objects }, await objects.accounts.update('a', () => ({ system })));
   handOff(() => isBehind);
-  const reaper = reaperWork({ objects, clock, log: silentLogger });
+  const reaper = reaperWork({ objects, clock, log: silentLogger, observers: noObservers });
   await Promise.all([reaper.step(new AbortController().signal), clock.advance(60_000)]);
   expect(await blobsLeft()).toBe(left);
 });

@@ -47,7 +47,7 @@ export function startAccountReaper(services: SwiftServices): RunningJob | undefi
   return reaperWork(services, swift.reapIntervalMs).start({ restRatio, isPaused });
 }
 
-type ReaperParts = Pick<SwiftServices, 'objects' | 'clock' | 'log'>;
+type ReaperParts = Pick<SwiftServices, 'objects' | 'clock' | 'log' | 'observers'>;
 
 interface Reaping extends ReaperParts {
   /** By account: its mark, and the containers that are finished and stay. */
@@ -55,10 +55,10 @@ interface Reaping extends ReaperParts {
 }
 
 export function reaperWork(
-  { objects, clock, log }: ReaperParts,
+  { objects, clock, log, observers }: ReaperParts,
   everyMs = 60_000,
 ): RecurringWalker {
-  const reaping: Reaping = { objects, clock, log, kept: new Map() };
+  const reaping: Reaping = { objects, clock, log, observers, kept: new Map() };
   return walkBuckets(reaping, {
     name: 'account reaper',
     everyMs,

@@ -30,7 +30,7 @@ const remedy =
 
 /** Undefined if no realm is configured. */
 export function startSyncJob(services: SwiftServices, random: Random): RunningJob | undefined {
-  const { clock, log, offers, swift, objects } = services;
+  const { clock, log, observers, offers, swift, objects } = services;
   if (!offers.has('container-sync') || swift.syncRealms.length === 0) return undefined;
   const gates = new Map<string, Gate>();
   const destinations = (container: Container): FeedDestination[] => {
@@ -54,7 +54,7 @@ export function startSyncJob(services: SwiftServices, random: Random): RunningJo
   const unregister = objects.replication.register({ name: 'container sync', remedy, destinations });
   const running = startJob(
     { name: 'container sync upkeep', step: (signal) => upkeep(services, random, signal) },
-    { clock, log, restRatio: 1, idleMs: upkeepMs },
+    { clock, log, observers, restRatio: 1, idleMs: upkeepMs },
   );
   return {
     stop: async () => {

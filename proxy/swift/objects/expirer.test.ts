@@ -1,5 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { readNote } from '../notes.ts';
@@ -11,6 +18,7 @@ test('a round resumes after a restart, and empty hours are stored once a day', a
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const cluster = createMemoryCluster(random, clock);
@@ -61,6 +69,7 @@ async function idleExpirer(holdsExpiry = () => false) {
     clock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const settings = defaultsOf(objectSettings);

@@ -64,10 +64,10 @@ export function queueExpiry(
 
 /** Undefined where objects do not expire. */
 export function startExpirer(services: SwiftServices): RunningJob | undefined {
-  const { clock, log, offers, swift, isPaused } = services;
+  const { clock, log, observers, offers, swift, isPaused } = services;
   if (!offers.has('expirer')) return undefined;
   const pace = { restRatio: 1, idleMs: swift.expireIntervalMs, isPaused };
-  return startJob(new Expirer(services), { clock, log, ...pace });
+  return startJob(new Expirer(services), { clock, log, observers, ...pace });
 }
 
 type ExpirerParts = Pick<SwiftServices, 'objects' | 'clock' | 'log'>;

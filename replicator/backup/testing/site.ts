@@ -1,7 +1,14 @@
 /** A cloud in memory on virtual time, with its backup job. */
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService, type ObjectService, type PutObject, withVersioning } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -36,6 +43,7 @@ export function openSite({
     random,
     secret,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
     soleCoordinator: true,
     holdsExpiry,

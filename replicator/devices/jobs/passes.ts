@@ -15,6 +15,7 @@ import {
   noteActivity,
   type StepOutcome,
   type Timer,
+  type WorkObservers,
 } from '#common';
 import { type DeviceStatus, digestsMax } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -33,6 +34,7 @@ export interface PassesParts {
   readonly scheduler: Scheduler;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly cursors: CursorStore;
   readonly settings: ReplicatorSettings;
   readonly isPaused: (() => boolean) | undefined;
@@ -388,7 +390,7 @@ export class Passes {
     );
     const isUnfinished = await this.strategy.end(pass, signal);
     if (!isUnfinished && pass.away.size + pass.behind.size === 0) this.agreedMarks = pass.marks;
-    if (isUnfinished) noteActivity(this.parts.log);
+    if (isUnfinished) noteActivity(this.parts.observers);
     // While only full devices are behind, the next pass would change nothing.
     const isPaused =
       pass.refused.size > 0 && [...pass.behind].every((one) => pass.refused.has(one));

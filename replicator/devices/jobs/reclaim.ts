@@ -75,8 +75,8 @@ export class Reclaim {
     const folder = parts.scratch ?? { disk: new MemoryDisk(), path: '/garbage' };
     this.scratch = new Scratch(folder, parts);
     this.jobs = {
-      blobs: trackJob(parts.log, { name: 'garbage collection' }),
-      tombstones: trackJob(parts.log, { name: 'tombstone purging' }),
+      blobs: trackJob(parts.observers, { name: 'garbage collection' }),
+      tombstones: trackJob(parts.observers, { name: 'tombstone purging' }),
     };
     // The first pass is delayed, so that it does not compete with startup.
     this.nextPassMs = parts.clock.monotonicMs() + parts.settings.reclaimEveryMs;

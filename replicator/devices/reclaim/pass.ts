@@ -14,7 +14,7 @@
  * unchanged. Rows keep their order in every ring, so the rest may be read under another ring.
  */
 
-import { assert, type Clock, Failure, isFailure, type Logger } from '#common';
+import { assert, type Clock, Failure, isFailure, type Logger, type WorkObservers } from '#common';
 import type { MovingRows, Referrers, RowSweep } from '#quorum';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
@@ -36,6 +36,7 @@ export interface PassParts {
   readonly clock: Clock;
   readonly tally: RepairCounters;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly settings: ReplicatorSettings;
   readonly referrers: Referrers;
   readonly movingRows: MovingRows | undefined;

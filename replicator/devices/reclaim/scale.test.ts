@@ -8,6 +8,7 @@ import {
   type Disk,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   readWhole,
   silentLogger,
   systemDisk,
@@ -66,6 +67,7 @@ class Scene {
       movingRows: this.movingRows,
       stillNeeded: async () => false,
       log: silentLogger,
+      observers: noObservers,
       ...{ clock, tally, orphanRows },
     });
   }

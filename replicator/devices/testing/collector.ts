@@ -1,6 +1,6 @@
 /** The parts of a pass of garbage collection, for tests that run them one by one. */
 import { pino } from 'pino';
-import { defaultsOf, MemoryDisk, VirtualClock } from '#common';
+import { defaultsOf, MemoryDisk, noObservers, VirtualClock } from '#common';
 import type { BlobKey, RowKey } from '#wire';
 import { type ReplicatorSettings, replicatorSettings } from '../../settings.ts';
 import { Layout } from '../layout.ts';
@@ -28,6 +28,7 @@ export class CollectorFixture extends ReplicatorFixture {
       layout: new Layout({ ring, devices, clock, timeoutMs: 2 ** 30 }),
       clock,
       log,
+      observers: noObservers,
       tally: new RepairCounters(),
       settings: { ...defaultsOf(replicatorSettings), ...periods, ...settings },
       referrers: { t: ({ meta }, found) => found(meta.toString()) },

@@ -7,6 +7,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -275,6 +276,7 @@ export class Fleet {
       hasFragments: true,
       isPaused: () => index !== 0,
       log: silentLogger,
+      observers: noObservers,
       metrics: createMetrics(),
       settings: {
         ...defaultsOf(replicatorSettings),

@@ -1,5 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService } from '#objects';
 import { objectSettings } from '#objects/settings';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -21,6 +28,7 @@ async function importing(kind: 'swift' | 's3') {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     },
     settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },

@@ -93,7 +93,10 @@ export class ImportJob {
   /** Returns when the import has ended, or another process has the lease. */
   async run(closing: AbortSignal): Promise<void> {
     if (!(await this.takeLease(closing))) return;
-    const job = trackJob(this.parts.context.log, { ...workOf(this.container), name: 'import' });
+    const job = trackJob(this.parts.context.observers, {
+      ...workOf(this.container),
+      name: 'import',
+    });
     await whileLeased(closing, (signal) => [
       this.runPasses(signal),
       this.keepLease(job, signal),
@@ -121,12 +124,12 @@ export class ImportJob {
   }
 
   private report(job: JobTracker): void {
-    const { log } = this.parts.context;
+    const { observers } = this.parts.context;
     const { pass, lastPass, error } = this.progress;
     job.report({ done: pass.objects, total: lastPass.objects || undefined, unit: 'objects' });
     const problem = error || lastPass.failures[0]?.reason;
-    if (problem) reportFailure(log, workOf(this.container), new Error(problem));
-    else reportSuccess(log, workOf(this.container));
+    if (problem) reportFailure(observers, workOf(this.container), new Error(problem));
+    else reportSuccess(observers, workOf(this.container));
   }
 
   /** False when the import has ended. */

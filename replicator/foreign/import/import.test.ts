@@ -5,6 +5,7 @@ import {
   defaultsOf,
   Failure,
   isFailure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -43,6 +44,7 @@ async function importing(versioning: 'off' | 'enabled', options: ImportOptions =
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },
       importHost: async () => ({

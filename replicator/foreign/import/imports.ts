@@ -197,16 +197,16 @@ export class Imports {
 
   /** Runs the container's job here, or stands by while another process does. */
   resume(target: ContainerName): void {
-    const { log } = this.parts.context;
+    const { log, observers } = this.parts.context;
     const work = workOf(target);
     if (this.jobs.has(work.subject)) return;
     const job = this.run(target)
       .then(
-        () => reportSuccess(log, work),
+        () => reportSuccess(observers, work),
         (error: unknown) => {
           if (this.closing.signal.aborted) return;
           log.warn({ err: error, container: work.subject }, 'the import will be resumed');
-          reportFailure(log, work, error);
+          reportFailure(observers, work, error);
         },
       )
       .finally(() => this.jobs.delete(work.subject));

@@ -3,6 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   defaultsOf,
   Failure,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -36,6 +37,7 @@ async function migrating(versioning: 'off' | 'enabled' = 'off') {
       clock,
       random,
       log,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     },
     settings: { ...defaultsOf(objectSettings), containerCacheMs: 0 },

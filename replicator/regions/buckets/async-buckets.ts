@@ -81,7 +81,12 @@ export class AsyncBuckets {
       lockAtHome: (ref, change, options) => home.lock(ref, change, options),
       restore: (ref, choice) => restoreAsCopy(context, { ...ref, ...choice }),
     };
-    const pace = { clock: context.clock, log: context.log, restRatio: 1 };
+    const pace = {
+      clock: context.clock,
+      log: context.log,
+      observers: context.observers,
+      restRatio: 1,
+    };
     this.jobs = [
       startJob({ name: 'region policies', step: () => this.poll() }, { ...pace, idleMs: pollMs }),
       startJob(

@@ -3,7 +3,15 @@
  * use the first, so that they never queue behind bulk data. When a heartbeat fails, both are closed
  * and all members are dialled again.
  */
-import { type Clock, isFailure, type Logger, messageOf, type RunningJob, startJob } from '#common';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  messageOf,
+  type RunningJob,
+  startJob,
+  type WorkObservers,
+} from '#common';
 import { Bandwidth } from './bandwidth.ts';
 import { type Connection, type DialOptions, dialAny, regionUnreachable } from './connection.ts';
 import { urgentHeader } from './messages.ts';
@@ -13,6 +21,7 @@ export interface PeerParts
   extends Pick<DialOptions, 'transport' | 'region' | 'fingerprint' | 'own'> {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   addresses(): readonly string[];
   bytesPerSecond(): number | undefined;
   heartbeat(connection: Connection): Promise<void>;
@@ -34,12 +43,12 @@ export class Peer {
   private lanes: { readonly urgent: Connection; readonly bulk: Connection } | undefined;
 
   constructor(parts: PeerParts) {
-    const { clock, log } = parts;
+    const { clock, log, observers } = parts;
     this.parts = parts;
     this.bandwidth = new Bandwidth(clock, parts.bytesPerSecond);
     this.job = startJob(
       { name: 'region heartbeat', step: (signal) => this.beat(signal) },
-      { clock, log, restRatio: 0, idleMs: heartbeatMs },
+      { clock, log, observers, restRatio: 0, idleMs: heartbeatMs },
     );
   }
 

@@ -5,6 +5,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   silentLogger,
   systemClock,
   unlimitedMemory,
@@ -33,6 +34,7 @@ export async function verifiedStore({ compresses = false } = {}) {
     clock: systemClock,
     random,
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const sizes = { inlineBytesMax: 1000, blobBytesMax: blobBytes, bodyBufferBytes: blobBytes };

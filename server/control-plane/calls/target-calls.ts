@@ -15,11 +15,11 @@ const stopMs = 3_000;
 
 export function openTargetCalls(
   { state, audit, identity, targets }: Parts,
-  { clock, log }: ServerContext,
+  { clock, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): Handlers<'target-'> {
   const forwarding = startAuditForwarding({
-    ...{ state, audit, clock, log },
+    ...{ state, audit, clock, log, observers },
     targets: () => targets.auditTargets(),
     enqueue: (target, records) =>
       targets.queueAudit(

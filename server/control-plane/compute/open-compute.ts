@@ -86,6 +86,7 @@ export async function openCompute(
     clock: context.clock,
     random,
     log: context.log.child({ room: 'compute' }),
+    observers: context.observers,
     authenticate: {
       compute: authenticatorFor(identity, 'compute'),
       placement: authenticatorFor(identity, 'placement'),

@@ -48,6 +48,7 @@ export async function openImages(
     clock: context.clock,
     random,
     log: context.log.child({ room: 'image' }),
+    observers: context.observers,
     store: imageStore(parts.objects, project),
     objects: userObjects({
       objects: parts.objects,

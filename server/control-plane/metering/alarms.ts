@@ -39,6 +39,7 @@ export function openAlarms(
     clock: context.clock,
     random: context.random,
     log: context.log.child({ room: 'alarm' }),
+    observers: context.observers,
     authenticate: authenticatorFor(identity, 'alarming'),
   });
   opened.defer(() => alarms.close());

@@ -26,10 +26,10 @@ export interface Billing {
 
 export function openBilling(
   { state, events, identity, audit }: Pick<ControlCore, 'state' | 'events' | 'identity' | 'audit'>,
-  { log, random, clock }: ServerContext,
+  { log, observers, random, clock }: ServerContext,
   opened: AsyncDisposableStack,
 ): Billing {
-  const common = { clock, log: log.child({ room: 'billing' }) };
+  const common = { clock, log: log.child({ room: 'billing' }), observers };
   const core = new BillingCore({
     pool: threadPool,
     state,

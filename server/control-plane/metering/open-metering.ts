@@ -35,6 +35,7 @@ export function openMetering(
     clock: context.clock,
     random: context.random,
     log: context.log.child({ room: 'metering' }),
+    observers: context.observers,
     authenticate,
     logIn: async (authorization, { from, ...line }) => {
       const token = await tokenFor(authorization, from);

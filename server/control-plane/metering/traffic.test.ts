@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { ExternalTrafficMeter } from '#cloud/network';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { listUsage, usageMigrations } from '#core/usage';
 import { TrafficCounts } from '#proxy';
 import { TestDatabase } from '../../../core/state/testing/engines.ts';
@@ -10,7 +10,7 @@ it('traffic is added to the daily usage of its project, floating IP or router', 
   const database = new TestDatabase('sqlite');
   try {
     const state = await database.open([usageMigrations]);
-    const parts = { state, clock: systemClock, log: silentLogger };
+    const parts = { state, clock: systemClock, log: silentLogger, observers: noObservers };
     const recorded = async () => {
       const all = { fromUs: 0, toUs: Number.MAX_SAFE_INTEGER, limit: 100 };
       const sums = new Map<string, Record<string, number>>();

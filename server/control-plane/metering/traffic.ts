@@ -3,7 +3,7 @@
  * orderly stop writes everything; after a kill the unwritten traffic is not billed.
  */
 
-import { type Clock, isFailure, type Logger, startJob } from '#common';
+import { type Clock, isFailure, type Logger, startJob, type WorkObservers } from '#common';
 import { BucketTraffic } from '#core/dashboard/history/bucket-traffic';
 import type { State } from '#core/state';
 import { addUsage, type CountedUse } from '#core/usage';
@@ -14,6 +14,7 @@ export interface ObjectTrafficParts {
   readonly state: State;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** Whether the metering service calls `take`. */
   readonly isMeasured: boolean;
   /** Returns and resets the counters of S3 and Swift. */
@@ -45,7 +46,7 @@ export class ObjectTraffic {
 
   /** The last write is at the close, so it includes components that were opened later. */
   follow(opened: AsyncDisposableStack): void {
-    const { clock, log } = this.parts;
+    const { clock, log, observers } = this.parts;
     let isFirst = true;
     const job = startJob(
       {
@@ -56,7 +57,7 @@ export class ObjectTraffic {
           return 'idle';
         },
       },
-      { clock, log, restRatio: 1, idleMs: writeEveryMs },
+      { clock, log, observers, restRatio: 1, idleMs: writeEveryMs },
     );
     opened.defer(async () => {
       await job.stop();

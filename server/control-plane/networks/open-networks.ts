@@ -54,6 +54,7 @@ export async function openNetworks(
     clock: context.clock,
     random: context.random,
     log: context.log.child({ room: 'network' }),
+    observers: context.observers,
     emit: (transaction, event) => events.emit(transaction, event),
   });
   opened.defer(() => networks.close());

@@ -30,7 +30,7 @@ export const unlessStorageFails = (work: Promise<void>, log: Logger): Promise<vo
 export async function followRevocations(
   { identity, operations: { restore }, state, events }: ControlCore,
   revocations: RevocationLog,
-  { clock, log }: ServerContext,
+  { clock, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<void> {
   let replayedUs: number | undefined;
@@ -59,7 +59,7 @@ export async function followRevocations(
       .then(() => 'idle' as const);
   const job = startJob(
     { name: 'stored-revocations', step },
-    { clock, log, restRatio: 0, idleMs: checkEveryMs, isPoll: true },
+    { clock, log, observers, restRatio: 0, idleMs: checkEveryMs, isPoll: true },
   );
   const stop = identity.onRevoked(job.wake);
   opened.defer(async () => {

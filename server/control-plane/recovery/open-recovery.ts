@@ -38,6 +38,7 @@ export async function openRecovery(
   const { tables } = parts;
   const { restore } = parts.operations;
   const log = context.log.child({ room: 'recovery' });
+  const { observers } = context;
   const database = context.settings.state.url === '' ? `sqlite/${context.name}` : 'postgresql';
   const generation = new Generation({
     tables,
@@ -63,7 +64,7 @@ export async function openRecovery(
   let isChanged = true;
   parts.onAnswered(() => {
     isChanged = true;
-    noteActivity(log);
+    noteActivity(observers);
   });
   parts.onOperation(({ projectId }) => {
     isChanged = true;
@@ -131,7 +132,7 @@ export async function openRecovery(
   };
   const job = startJob(
     { name: 'database-generation', step },
-    { clock: context.clock, log, restRatio: 1, idleMs: checkEveryMs, isPoll: true },
+    { clock: context.clock, log, observers, restRatio: 1, idleMs: checkEveryMs, isPoll: true },
   );
   opened.defer(async () => {
     await job.stop();
@@ -152,6 +153,7 @@ export async function openRecovery(
   const copying = startJob(parts.copying, {
     clock: context.clock,
     log,
+    observers,
     restRatio: 1,
     idleMs: copiesEveryMs,
     isPoll: true,

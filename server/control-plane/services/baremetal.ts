@@ -19,6 +19,7 @@ export const open: OpenService<'baremetal'> = async ({
 }) => {
   const { random, settings } = context;
   const log = context.log.child({ room: 'baremetal' });
+  const { observers } = context;
   const images = services.get('image').forVolumes;
   const { volumes } = data.gateway;
   const cipher = new PayloadCipher(data.objects.keys, random);
@@ -30,6 +31,7 @@ export const open: OpenService<'baremetal'> = async ({
       clock: context.clock,
       random,
       log,
+      observers,
       networks: services.get('network').networks.machines,
       outgoing: outgoingGateOf(folder),
       ramdisk: ensureRamdisk,
@@ -65,7 +67,13 @@ export const open: OpenService<'baremetal'> = async ({
     apis: { '/baremetal': bareMetal.service },
     startWork: async () => {
       const idleMs = settings.baremetal.syncSeconds * 1_000;
-      const job = startJob(bareMetal.sync, { clock: context.clock, log, restRatio: 1, idleMs });
+      const job = startJob(bareMetal.sync, {
+        clock: context.clock,
+        log,
+        observers,
+        restRatio: 1,
+        idleMs,
+      });
       opened.defer(() => job.stop());
     },
   };

@@ -77,7 +77,16 @@ export const open: OpenService<'compute'> = async (parts) => {
       // Each member installs its own packages, and is reconciled when it connects.
       if (hosts !== undefined && leases !== undefined)
         return startRecovery(
-          { hosts, leases, registry, compute, networks, log: context.log, clock: context.clock },
+          {
+            hosts,
+            leases,
+            registry,
+            compute,
+            networks,
+            log: context.log,
+            observers: context.observers,
+            clock: context.clock,
+          },
           opened,
         );
       await compute.reconcile();

@@ -66,6 +66,7 @@ export const open: OpenService<'host-sessions'> = async (parts) => {
           compute,
           sessions,
           log: context.log,
+          observers: context.observers,
           clock: context.clock,
         }),
       }),

@@ -16,6 +16,7 @@ export const open: OpenService<'load-balancer'> = async ({ core, services, conte
     clock: context.clock,
     random: context.random,
     log: context.log.child({ room: 'balancer' }),
+    observers: context.observers,
     authenticate: authenticatorFor(identity, 'load-balancer'),
   });
   opened.defer(() => balancers.close());

@@ -11,7 +11,7 @@ import type { OpenService } from './service.ts';
 
 export const open: OpenService<'network'> = async (parts) => {
   const { core, folder, baseAddress, context, opened } = parts;
-  const { settings, log } = context;
+  const { settings, log, observers } = context;
   const { members, memberHosts } = parts.services.get('host-registry');
   await beginUsage(core.state, 'floating-ip', context.clock.latestUs(), currentFloatingUsage);
   const networks = await openNetworks(
@@ -23,6 +23,7 @@ export const open: OpenService<'network'> = async (parts) => {
     state: core.state,
     clock: context.clock,
     log,
+    observers,
     networks,
     isMeasured: settings.metering.sweepSeconds > 0,
   });

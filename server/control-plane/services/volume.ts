@@ -145,6 +145,7 @@ async function startAdoption(
     {
       clock: context.clock,
       log: context.log.child({ room: 'volume' }),
+      observers: context.observers,
       restRatio: 0,
       idleMs: 24 * 3_600_000,
       // Until the check has run, it is unknown whether the database was restored.

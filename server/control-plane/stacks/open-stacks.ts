@@ -36,6 +36,7 @@ export function openStacks(
 ): Orchestration {
   const { state, operations, identity, sealer, ask, objects, billing, readings } = parts;
   const log = context.log.child({ room: 'orchestration' });
+  const { observers } = context;
   const orchestration = createOrchestration({
     state,
     operations,
@@ -52,9 +53,10 @@ export function openStacks(
     clock: context.clock,
     random: context.random,
     log,
+    observers,
     authenticate: authenticatorFor(identity, 'orchestration'),
   });
-  const options = { clock: context.clock, log, restRatio: 1, idleMs: schedulesEveryMs };
+  const options = { clock: context.clock, log, observers, restRatio: 1, idleMs: schedulesEveryMs };
   const schedules = startJob(orchestration.schedules, options);
   opened.defer(() => schedules.stop());
   return orchestration;

@@ -96,6 +96,7 @@ export async function openBlockStorage(
     clock: context.clock,
     random: context.random,
     log: context.log.child({ room: 'volume' }),
+    observers: context.observers,
     authenticate: authenticatorFor(identity, 'volumev3'),
   });
 }

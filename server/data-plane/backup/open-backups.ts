@@ -34,7 +34,7 @@ export async function openBackups(
   context: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<Backups> {
-  const { clock, log } = context;
+  const { clock, log, observers } = context;
   const { folder } = plane;
   const records = backupRecords(plane.objects.records, plane.masterKeys, context.random);
   const outgoing = outgoingGateOf(folder);
@@ -85,7 +85,7 @@ export async function openBackups(
     start: (started) => {
       const running = startJob(
         { name: 'backup', step, progress: () => job?.progress(), waitedMs: () => waitedMs() },
-        { clock, log, isPaused, restRatio: 1, idleMs: pollMs, isPoll: true },
+        { clock, log, observers, isPaused, restRatio: 1, idleMs: pollMs, isPoll: true },
       );
       wake = running.wake;
       started.defer(() => {

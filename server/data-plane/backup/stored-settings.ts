@@ -35,11 +35,14 @@ export function openStoredSettings(
   opened: AsyncDisposableStack,
 ): Handlers<'settings-export'> {
   const { folder, objects, verifier } = parts;
-  const { clock, log } = context;
+  const { clock, log, observers } = context;
   if (folder.files.existsSync(folder.path(storedSettingsFile))) {
     const step = () => importStoredSettings(parts, context).then(() => 'idle' as const);
     const name = 'restore of bucket and IAM settings';
-    const job = startJob({ name, step }, { clock, log, restRatio: 0, idleMs: 86_400_000 });
+    const job = startJob(
+      { name, step },
+      { clock, log, observers, restRatio: 0, idleMs: 86_400_000 },
+    );
     opened.defer(() => job.stop());
   }
   return {

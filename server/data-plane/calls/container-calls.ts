@@ -7,6 +7,7 @@ import {
   type Logger,
   type Metrics,
   startJob,
+  type WorkObservers,
 } from '#common';
 import type { Handlers } from '#core/control/calls/call-table';
 import type { ObjectService } from '#objects';
@@ -85,7 +86,12 @@ export function yieldingToClients(
 
 export function startContainerWork(
   { shards, replication }: Pick<ObjectService, 'shards' | 'replication'>,
-  parts: { readonly clock: Clock; readonly log: Logger; readonly metrics: Metrics },
+  parts: {
+    readonly clock: Clock;
+    readonly log: Logger;
+    readonly observers: WorkObservers;
+    readonly metrics: Metrics;
+  },
   opened: AsyncDisposableStack,
 ): void {
   meterReplication(replication, parts);

@@ -15,10 +15,10 @@ interface Parts extends Omit<ApiParts, 'workers'> {
 
 export function openTargetCalls(
   { folder, membership, masterKeys: secret, objects }: Parts,
-  { settings, clock, random, log }: ServerContext,
+  { settings, clock, random, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): TargetCalls {
   const allReadStoredTargets = () => admitsOnly(membership.map, storedTargetsRelease);
-  const parts = { objects, secret, clock, random, log, allReadStoredTargets };
+  const parts = { objects, secret, clock, random, log, observers, allReadStoredTargets };
   return targetCalls({ ...parts, settings: settings.s3, outgoing: outgoingGateOf(folder) }, opened);
 }

@@ -1,5 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
@@ -13,6 +20,7 @@ test('a key with a version that cannot be decrypted delays no other retirement',
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings: defaultsOf(objectSettings),
     };

@@ -18,7 +18,7 @@ export async function openKeys(
   context: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<Keys> {
-  const { clock, log, random } = context;
+  const { clock, log, observers, random } = context;
   const { folder, masterKeys, membership } = parts;
   const replacement = new MasterKeyReplacement(parts, context);
   const retirement = new DataKeyRetirement(parts);
@@ -53,7 +53,10 @@ export async function openKeys(
     return outcome;
   };
   const start = (name: string, step: () => Promise<StepOutcome>, idleMs: number) => {
-    const job = startJob({ name, step }, { clock, log, restRatio: 1, idleMs, isPoll: true });
+    const job = startJob(
+      { name, step },
+      { clock, log, observers, restRatio: 1, idleMs, isPoll: true },
+    );
     opened.defer(() => job.stop());
     return job;
   };

@@ -45,7 +45,7 @@ export interface Overview {
 
 export async function openOverview(
   parts: OverviewParts,
-  { clock, metrics, random, log, settings, machine }: ServerContext,
+  { clock, metrics, random, log, observers, settings, machine }: ServerContext,
   opened: AsyncDisposableStack,
 ): Promise<Overview> {
   const { folder, membership, traffic } = parts;
@@ -75,7 +75,7 @@ export async function openOverview(
   parts.growth.bytesPerSecond = () => growthOf(recorder.history)?.bytes_per_second;
   const job = startJob(
     { name: 'metrics history', step: () => recorder.sample().then(() => 'idle') },
-    { clock, log, restRatio: 0, idleMs: spans.minutes.stepS * 1_000, isPoll: true },
+    { clock, log, observers, restRatio: 0, idleMs: spans.minutes.stepS * 1_000, isPoll: true },
   );
   opened.defer(() => job.stop().then(() => recorder.save()));
   const limits = {
@@ -87,7 +87,7 @@ export async function openOverview(
     calls: {
       history: async ({ span }) => {
         // Someone is watching the graphs, which need their usual samples.
-        noteActivity(log);
+        noteActivity(observers);
         return reportOf(recorder.history, span, Math.floor(clock.latestUs() / 1e6));
       },
       'load-list': async () => recorder.loads.report(),

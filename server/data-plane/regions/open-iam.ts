@@ -18,7 +18,7 @@ export function openIam(
   opened: AsyncDisposableStack,
 ): void {
   const { regions, members, membership, context } = parts;
-  const { clock, random, log } = context;
+  const { clock, random, log, observers } = context;
   const iam = new SharedIam({
     link: regions,
     call: (region, urgent) => regions.of<IamCalls>(region, service, { urgent }),
@@ -34,6 +34,7 @@ export function openIam(
     clock,
     random,
     log,
+    observers,
   });
   const unfollow = regions.follow(() => {
     iam.follow().catch((error: unknown) => {

@@ -58,7 +58,7 @@ export async function openRegions(
   opened: AsyncDisposableStack,
 ): Promise<OpenedRegions> {
   const { cluster, masterKeys, context, control, folder, baseAddress, endpoints } = parts;
-  const { clock, random, log, metrics } = context;
+  const { clock, random, log, observers, metrics } = context;
   const address = advertisedAddress(parts);
   let buckets: AsyncBuckets | undefined;
   let store: RegionStore | undefined;
@@ -71,6 +71,7 @@ export async function openRegions(
     clock,
     random,
     log,
+    observers,
     transport: behindGate(tlsTransport(context), outgoingGateOf(folder)),
     member: `${address} ${hostname()} ${folder.root}`,
     listenAddress: addressOf(baseAddress, 'regions'),

@@ -1,6 +1,13 @@
 /** The buckets of pins and images that an earlier release left are protected at the next start. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { markInternalContainers } from './blob-holds.ts';
@@ -9,6 +16,7 @@ test('both are marked as internal', async () => {
   const context = {
     clock: new VirtualClock(),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const objects = createObjectService({

@@ -50,7 +50,8 @@ export async function openGateway(
   const { random, memoryBudget, metrics } = context;
   const settings = context.settings.gateway;
   const log = context.log.child({ room: 'gateway' });
-  const common = { clock: context.clock, log, memoryBudget };
+  const { observers } = context;
+  const common = { clock: context.clock, log, observers, memoryBudget };
   await folder.disk.makeDirectory(folder.path('gateway'));
   // `noteRouting` sets these two variables, because a single machine can become a member while it
   // runs.

@@ -63,7 +63,7 @@ export class LazyShares {
   private async load(): Promise<ShareServer> {
     const { ShareServer } = await import('#shares');
     const { folder, baseAddress, membership, identity, wasProjectOpen } = this.parts;
-    const { clock, net, log, settings } = this.context;
+    const { clock, net, log, observers, settings } = this.context;
     const { address } = await lookup(baseAddress.host);
     this.server = new ShareServer({
       folder: this.folder,
@@ -72,6 +72,7 @@ export class LazyShares {
       clock,
       net,
       log: log.child({ room: 'shares' }),
+      observers,
       volumes: this.volumes(),
       identity: {
         loginsOf: (projectIds) => this.loginsOf(projectIds),

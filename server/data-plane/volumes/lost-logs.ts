@@ -17,7 +17,7 @@ const listMsMax = 1_000;
 /** A new `gateway/` does not know which volumes were open, so all heads are read once. */
 export function searchLostLogs(
   { folder, gateway, verifier }: SearchParts,
-  { clock, log }: ServerContext,
+  { clock, log, observers }: ServerContext,
   opened: AsyncDisposableStack,
 ): void {
   const marker = folder.path('gateway', 'searched');
@@ -36,7 +36,7 @@ export function searchLostLogs(
     return 'idle' as const;
   };
   const pace = { restRatio: 1, idleMs: 5_000, isPoll: true };
-  const job = startJob({ name: 'lost-write-logs', step }, { clock, log, ...pace });
+  const job = startJob({ name: 'lost-write-logs', step }, { clock, log, observers, ...pace });
   opened.defer(() => job.stop());
 }
 

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   systemDisk,
@@ -43,6 +44,7 @@ const open = (more: { replaced: boolean; hasPeers: boolean }) =>
     disk: systemDisk,
     random: seededRandom(7),
     log: silentLogger,
+    observers: noObservers,
     metrics: createMetrics(),
     deviceId: 'd'.repeat(32),
     ...more,

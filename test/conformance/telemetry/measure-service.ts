@@ -1,6 +1,6 @@
 /** A standalone metering service for Gnocchi's gabbi files: no passwords, and short pages. */
 
-import { defaultsOf, threadPool } from '#common';
+import { defaultsOf, noObservers, threadPool } from '#common';
 import { apiService, Policy } from '#core/api';
 import type { MeteringCaller } from '../../../cloud/metering/caller.ts';
 import { MeteringCore } from '../../../cloud/metering/core.ts';
@@ -40,6 +40,7 @@ export async function startMeasureService(): Promise<MeasureService> {
         tables: cluster.tables,
         settings,
         pool: threadPool,
+        observers: noObservers,
       });
       const service = apiService<MeteringCaller>({
         name: 'metering',

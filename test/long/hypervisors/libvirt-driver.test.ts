@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { defaultsOf, silentLogger, systemClock, systemNet } from '#common';
+import { defaultsOf, noObservers, silentLogger, systemClock, systemNet } from '#common';
 import { signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import {
@@ -42,6 +42,7 @@ const openDriver = (settings: Partial<ComputeSettings>) =>
       clock: systemClock,
       net: systemNet,
       log: silentLogger,
+      observers: noObservers,
       prepare: async () => undefined,
     },
   );

@@ -1,5 +1,5 @@
 /** The virtual IP and the succession of the controller, on a model of the kernel and of the log. */
-import { silentLogger as log, repeat } from '#common';
+import { silentLogger as log, noObservers, repeat } from '#common';
 import type { InterfaceAddress } from '#failover/address/interface-address';
 import { VirtualIp, virtualIpKey } from '#failover/address/virtual-ip';
 import { StepDown } from '#failover/election/step-down';
@@ -44,7 +44,7 @@ export class FailoverRoles {
     const { leadership } = role;
     this.opened.add(member);
     const shared = { get: (key: string) => (key === virtualIpKey ? '10.0.0.200' : undefined) };
-    const common = { peers, shared, context: { clock, log } };
+    const common = { peers, shared, context: { clock, log, observers: noObservers } };
     const address = {
       listen: async () => ({ disconnect: () => {}, close: () => {}, connections: () => [] }),
     };
@@ -69,7 +69,7 @@ export class FailoverRoles {
     for (const part of [new Takeover({ ...common, leadership }, takeOver), stepDown]) {
       const run = () => part.step();
       repeat(
-        { clock, log, name: 'succession', everyMs: successionStepMs, run },
+        { clock, log, observers: noObservers, name: 'succession', everyMs: successionStepMs, run },
         new AsyncDisposableStack(),
       );
     }

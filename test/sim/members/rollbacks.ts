@@ -1,5 +1,5 @@
 /** The production guard on each member, and a member that is restored to a snapshot. */
-import { silentLogger as log } from '#common';
+import { silentLogger as log, noObservers } from '#common';
 import { MemberWitnesses } from '#membership/members/member-witnesses';
 import { RollbackGuard } from '#membership/witness/rollback-guard';
 import type { SimCluster } from './cluster.ts';
@@ -14,6 +14,7 @@ export function openWitnesses({ core, disk, clock }: SimMember, { scene }: SimCl
     clock,
     random,
     log,
+    observers: noObservers,
     store: {
       state: disk.positions,
       save: (positions) => disk.write(clock, () => Object.assign(disk, { positions })),

@@ -1,5 +1,5 @@
 /** One life of a member's process, wired as in `server/member/running-member.ts`. */
-import { assert, silentLogger as log } from '#common';
+import { assert, silentLogger as log, noObservers } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
 import { AddressExchange } from '#membership/members/addresses/address-exchange';
 import { ControllerRole } from '#membership/members/controller/controller-role';
@@ -60,6 +60,7 @@ export class SimMember {
     const core = new MemberCore({
       clock,
       log,
+      observers: noObservers,
       settings,
       membership,
       store,
@@ -115,6 +116,7 @@ export class SimMember {
         replicator,
         partitionsMax,
         log,
+        observers: noObservers,
       }),
       objects: { codingPolicies: [] },
       deviceIds: { allocate: (_map, count) => cluster.newDeviceIds(count) },

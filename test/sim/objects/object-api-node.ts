@@ -6,6 +6,7 @@ import {
   defaultsOf,
   isFailure,
   MemoryDisk,
+  noObservers,
   type Random,
   randomHex,
   silentLogger,
@@ -130,6 +131,7 @@ export class ObjectApiNode {
       clock,
       random: this.random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings,
       secret,
@@ -153,6 +155,7 @@ export class ObjectApiNode {
       objects,
       clock,
       log: silentLogger,
+      observers: noObservers,
       notifier: silentNotifier,
       settings: { lifecycleDayS: lifecycleDayMs / 1000, lifecycleRestS: 60, storageClasses },
     });

@@ -7,6 +7,7 @@
 import { expect, test } from 'vitest';
 import {
   Failure,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -119,6 +120,7 @@ class World {
       clock: time,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
       settings,
       deviceCount: () => 3,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createImages, imageMigrations, imageSettings } from '#cloud/image';
 import { createNetworks, networkMigrations, networkSettings } from '#cloud/network';
-import { defaultsOf } from '#common';
+import { defaultsOf, noObservers } from '#common';
 import { usageMigrations } from '#core/usage';
 import { createBlockStorage, volumeMigrations, volumeSettings } from '#core/volume';
 import { memoryStore, memoryVolumes } from '../../../cloud/image/testing/stores.ts';
@@ -111,6 +111,7 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
     scratch,
     holder: 'test',
     authenticate,
+    observers: noObservers,
   });
   const volumes = await createBlockStorage({
     users: lastingUsers,
@@ -139,12 +140,14 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
     },
     space,
     authenticate,
+    observers: noObservers,
   });
   const networks = await createNetworks({
     ...parts,
     settings: defaultsOf(networkSettings),
     emit: noHook,
     authenticate,
+    observers: noObservers,
   });
   await networks.ensurePublic('root', '172.24.0.0/16');
   const hypervisor = new FakeHypervisor({ clock: parts.clock });
@@ -163,6 +166,7 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
     consoleUrl: 'http://127.0.0.1/compute-console',
     authenticate: { compute: authenticate, placement: authenticate },
     standings: { isStillAuthorized: async () => true, onRevoked: () => () => {} },
+    observers: noObservers,
   });
   return {
     engine,

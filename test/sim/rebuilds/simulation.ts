@@ -1,6 +1,6 @@
 /** The rebuild simulation: a large cluster loses a disk, a machine and a rack in turn. */
 
-import { silentLogger } from '#common';
+import { noObservers, silentLogger } from '#common';
 import { viewOf } from '#membership/cluster-map';
 import type { ChangeFile } from '#membership/folder/change-file';
 import { Membership } from '#membership/membership';
@@ -109,6 +109,7 @@ class Cluster {
       replicator: fleet.coordinator,
       partitionsMax: 0,
       log: silentLogger,
+      observers: noObservers,
       store: {
         load: () => this.file,
         save: (file) => {

@@ -2,7 +2,14 @@
 // @slow
 
 import { expect, test } from 'vitest';
-import { type BackgroundWork, defaultsOf, Failure, isFailure, messageOf } from '#common';
+import {
+  type BackgroundWork,
+  defaultsOf,
+  Failure,
+  isFailure,
+  messageOf,
+  noObservers,
+} from '#common';
 import { type DeleteOptions, type ObjectInfo, regionsOf, tagsField } from '#objects';
 import { s3Settings } from '#proxy';
 import { updateNamed } from '../../../objects/testing/update-named.ts';
@@ -37,7 +44,12 @@ const rules = [
 function siteOf(world: RegionsWorld, region: Region) {
   const member = region.member(region.sender);
   const { objects, containers, uploads } = member.objects;
-  const parts = { ...member, log: world.logOf(region.name), notifier: silentNotifier };
+  const parts = {
+    ...member,
+    log: world.logOf(region.name),
+    observers: noObservers,
+    notifier: silentNotifier,
+  };
   const settings = { ...defaultsOf(s3Settings), lifecycleDayS: dayS };
   const lifecycle = lifecycleWork({ ...parts, settings });
   const open = () => containers.open(account, 'b');

@@ -6,7 +6,7 @@
  * the clocks show. An object that nobody spares must be freed.
  */
 import { hash } from 'node:crypto';
-import { type BackgroundWork, defaultsOf, pollUntil } from '#common';
+import { type BackgroundWork, defaultsOf, noObservers, pollUntil } from '#common';
 import { legalHoldField, type ObjectInfo, regionsOf, tagsField } from '#objects';
 import { s3Settings } from '#proxy';
 import { lifecycleDocument } from '../../../proxy/s3/config/lifecycle.ts';
@@ -91,7 +91,12 @@ export class Expiry {
 
   private runRound(region: Region): Promise<unknown> {
     const member = region.member(region.sender);
-    const parts = { ...member, log: this.world.logOf(region.name), notifier: silentNotifier };
+    const parts = {
+      ...member,
+      log: this.world.logOf(region.name),
+      observers: noObservers,
+      notifier: silentNotifier,
+    };
     const { signal } = new AbortController();
     const finish = async (work: BackgroundWork) => {
       while ((await work.step(signal)) === 'busy');

@@ -1,6 +1,6 @@
 /** Opens the real link for a member of the bucket simulation. The link's rows are in memory. */
 
-import type { Logger, Random } from '#common';
+import type { Logger, Random, WorkObservers } from '#common';
 import { ownRelease } from '#membership/version';
 import type { Rows } from '#quorum';
 import { type LinkEndpoint, openLinkEndpoint } from '#replicator/regions/link-endpoint';
@@ -16,6 +16,7 @@ export interface LinkHostParts {
   readonly clock: HostClock;
   readonly random: Random;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   readonly network: RegionNetwork;
   readonly roles: readonly ((regions: Regions) => Promise<void>)[];
 }

@@ -9,6 +9,7 @@ import {
   defaultsOf,
   Failure,
   type Logger,
+  noObservers,
   type Random,
   unlimitedMemory,
   type VirtualClock,
@@ -126,6 +127,7 @@ export class Region {
       clock,
       random,
       log,
+      observers: noObservers,
       network,
       roles,
     });
@@ -162,6 +164,7 @@ export class Region {
       clock,
       random,
       log: this.around.logOf(this.name),
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     };
     const cluster = createCluster({

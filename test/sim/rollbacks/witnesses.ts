@@ -1,5 +1,5 @@
 /** The production guard on each simulated machine, with the other machines as its witnesses. */
-import { Failure, type Random, silentLogger, type VirtualClock } from '#common';
+import { Failure, noObservers, type Random, silentLogger, type VirtualClock } from '#common';
 import { firstGuardState, type GuardState } from '#membership/witness/guard-store';
 import { RollbackGuard } from '#membership/witness/rollback-guard';
 import { trackDevice } from '#storage-node';
@@ -48,6 +48,7 @@ export class SimWitnesses {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       store: { state: this.folders.get(machine) ?? firstGuardState, save },
       expectsWitnesses: true,
       waitMs: witnessWaitMs,

@@ -7,6 +7,7 @@ import {
   defaultsOf,
   isFailure,
   MemoryDisk,
+  noObservers,
   type Random,
   silentLogger,
   type ThreadCalls,
@@ -196,6 +197,7 @@ export class ApiNode {
       devices,
       clock,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     };
     const settings = defaultsOf(clusterSettings);

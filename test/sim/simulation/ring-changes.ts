@@ -1,6 +1,6 @@
 /** A simulated operator who changes the ring during faults, and undoes some changes halfway. */
 
-import { type Random, silentLogger, type VirtualClock } from '#common';
+import { noObservers, type Random, silentLogger, type VirtualClock } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { ChangeFile, RingChangeStore } from '#membership/folder/change-file';
@@ -186,6 +186,7 @@ export class RingChanges implements MapPublisher {
       replicator,
       partitionsMax,
       log: silentLogger,
+      observers: noObservers,
     });
     this.change = { ring, opened: new AsyncDisposableStack() };
     if (this.isRunning()) this.start();

@@ -1,6 +1,6 @@
 /** The volume API on virtual time. Requests bypass sockets, whose order is not deterministic. */
 
-import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
+import { createMetrics, defaultsOf, Failure, noObservers, silentLogger } from '#common';
 import { type ClientRequest, startApiServer } from '#core/api';
 import { createOperations, operationMigrations, operationSettings } from '#core/operations';
 import { createQuotas, quotaMigrations } from '#core/quotas';
@@ -39,7 +39,13 @@ export async function startSimulatedCloud(
   { settings, remains, gateway, regions }: SimulatedCloudOptions,
 ): Promise<VolumeCloud> {
   const { clock, random } = scheduler;
-  const common = { clock, random, log: silentLogger, metrics: createMetrics() };
+  const common = {
+    clock,
+    random,
+    log: silentLogger,
+    observers: noObservers,
+    metrics: createMetrics(),
+  };
   const state = await scheduler.paused(async () => {
     await ensureMigratedFile(remains.database.path, migrations);
     return await remains.database.open(migrations, { clock });

@@ -16,6 +16,7 @@ import {
   isFailure,
   MemoryDisk,
   MemoryKept,
+  noObservers,
   type Random,
   silentLogger,
   unlimitedMemory,
@@ -105,7 +106,14 @@ export class Gateway {
     const net = new MemoryNet({ time, random }, clock);
     const life: Life = { net, volumes: undefined };
     this.life = life;
-    const shared = { settings, clock, random, log: silentLogger, memoryBudget: unlimitedMemory };
+    const shared = {
+      settings,
+      clock,
+      random,
+      log: silentLogger,
+      observers: noObservers,
+      memoryBudget: unlimitedMemory,
+    };
     const disk = diskOf(clock, new SlowDisk(time, this.disk), { time, random });
     try {
       const volumes = await this.front.request((cluster) =>

@@ -7,6 +7,7 @@ import {
   createMetrics,
   defaultsOf,
   MemoryDisk,
+  noObservers,
   type Random,
   seededRandom,
   silentLogger,
@@ -92,7 +93,13 @@ export class Machine {
   ) {
     const { clock, random, stores } = made;
     [this.stores, this.faults, this.options] = [stores, made.faults, options];
-    this.parts = { clock, random, log: silentLogger, secret: Buffer.alloc(32, 5) };
+    this.parts = {
+      clock,
+      random,
+      log: silentLogger,
+      observers: noObservers,
+      secret: Buffer.alloc(32, 5),
+    };
     this.objects = createObjectService({
       ...this.parts,
       tables: stores.tables,

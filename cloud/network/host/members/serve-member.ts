@@ -22,7 +22,7 @@ const Ensure = Type.Object({ gateway: Type.Optional(Type.String()) });
 const Kick = Type.Object({ database: Type.String(), server: Type.String({ pattern: '^\\w+$' }) });
 
 export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
-  const { clock, log } = parts;
+  const { clock, log, observers } = parts;
   const [central, folder] = [join(parts.folder, 'c'), join(parts.folder, 'h')];
   const shells = new ToolShells();
   launchToolsWith((launch) => shells.launch(launch));
@@ -43,6 +43,7 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
   const supervision = new Supervision({
     clock,
     log,
+    observers,
     everyMs: 1_000,
     work: 'OVN database supervision',
     onChecked: (started) => {

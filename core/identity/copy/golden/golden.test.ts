@@ -2,7 +2,14 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { MemoryDisk, replaceWhole, silentLogger, systemRandom, VirtualClock } from '#common';
+import {
+  MemoryDisk,
+  noObservers,
+  replaceWhole,
+  silentLogger,
+  systemRandom,
+  VirtualClock,
+} from '#common';
 import { IdentityFollower } from '../../follower.ts';
 import type { TokenInfo } from '../../tokens/signed-tokens.ts';
 
@@ -26,6 +33,7 @@ test('version 1 is read', async () => {
     clock: new VirtualClock(golden.nowUs),
     random: systemRandom,
     log: silentLogger,
+    observers: noObservers,
     source: { publishIdentity: unneeded, logIn: unneeded, validateLentToken: unneeded },
   });
   const request = { service: 'object-store', method: 'GET', path: '/v1/AUTH_p/c' };

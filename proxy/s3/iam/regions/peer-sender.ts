@@ -7,6 +7,7 @@ import {
   messageOf,
   type RunningJob,
   startJob,
+  type WorkObservers,
 } from '#common';
 import type { SharingRecords } from '../sharing-records.ts';
 import { type ExchangeParts, exchange } from './exchange.ts';
@@ -16,6 +17,7 @@ export interface PeerSenderParts extends ExchangeParts {
   readonly sharing: SharingRecords;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   /** Fails until this region can share IAM. */
   prepare(): Promise<void>;
   /** Sends `publicKey`, and learns the accounts that only the peer has. */
@@ -86,13 +88,13 @@ export class PeerSender {
   private period: Period | undefined;
 
   constructor(parts: PeerSenderParts) {
-    const { region, clock, log } = parts;
+    const { region, clock, log, observers } = parts;
     this.parts = parts;
     this.lag = { region, syncedUntilUs: 0 };
     this.collected = new Cursor(parts.sharing);
     this.job = startJob(
       { name: 'sharing of IAM', step: (signal) => this.step(signal) },
-      { clock, log, restRatio: 0, idleMs: pollMs, subject: `region ${region}` },
+      { clock, log, observers, restRatio: 0, idleMs: pollMs, subject: `region ${region}` },
     );
   }
 

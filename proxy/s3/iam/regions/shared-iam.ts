@@ -8,6 +8,7 @@ import {
   type Logger,
   randomHex,
   repeat,
+  type WorkObservers,
 } from '#common';
 import type { Records } from '#objects';
 import { type Authenticator, accountOf } from '../../../authenticator.ts';
@@ -48,6 +49,7 @@ export interface SharedIamParts extends TokenKeys {
   readonly authenticator: Pick<Authenticator, 's3Secret' | 'findUser'>;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly observers: WorkObservers;
   call(region: string, isUrgent: boolean): IamCalls;
   identityHome(): string;
   projectIds(): Promise<readonly string[]>;
@@ -79,7 +81,7 @@ export class SharedIam {
   private isClosed = false;
 
   constructor(parts: SharedIamParts) {
-    const { link, records, secret, random, clock, log } = parts;
+    const { link, records, secret, random, clock, log, observers } = parts;
     this.parts = parts;
     this.tokens = new SessionTokens(parts);
     this.process = randomHex(random, 4);
@@ -103,13 +105,16 @@ export class SharedIam {
       forget: parts.forget,
     };
     const run = () => this.follow();
-    repeat({ name: 'sharing of IAM', everyMs: followEveryMs, clock, log, run }, this.jobs);
+    repeat(
+      { name: 'sharing of IAM', everyMs: followEveryMs, clock, log, observers, run },
+      this.jobs,
+    );
     const review = async () => {
       const reconcile = this.reconcile.bind(this);
       if (link.isSender()) await reviewKeys({ site: this.site, clock, reconcile });
     };
     repeat(
-      { name: 'review of IAM keys', everyMs: reviewEveryMs, clock, log, run: review },
+      { name: 'review of IAM keys', everyMs: reviewEveryMs, clock, log, observers, run: review },
       this.jobs,
     );
   }
@@ -189,12 +194,13 @@ export class SharedIam {
   }
 
   private openSender(region: string): PeerSender {
-    const { link, clock, log } = this.parts;
+    const { link, clock, log, observers } = this.parts;
     return new PeerSender({
       ...this.exchangeWith(region),
       region,
       clock,
       log,
+      observers,
       sharing: this.site.store.sharing,
       prepare: () => this.prepare(),
       greet: () => this.greet(region),

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  noObservers,
   seededRandom,
   silentLogger,
   unlimitedMemory,
@@ -22,6 +23,7 @@ test('delivers the event and the intent of a released queue', async () => {
     clock: new VirtualClock(),
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const { tables, blobs } = createMemoryCluster();

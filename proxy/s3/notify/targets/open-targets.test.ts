@@ -1,7 +1,14 @@
 /** Stored targets, as several members see them. */
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, unlimitedMemory, VirtualClock } from '#common';
+import {
+  defaultsOf,
+  noObservers,
+  seededRandom,
+  silentLogger,
+  unlimitedMemory,
+  VirtualClock,
+} from '#common';
 import { withCode } from '#common/testing/failures';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../../objects/testing/memory-cluster.ts';
@@ -17,6 +24,7 @@ function createCloud() {
     clock: new VirtualClock(),
     random: seededRandom(1),
     log: silentLogger,
+    observers: noObservers,
     memoryBudget: unlimitedMemory,
   };
   const { tables, blobs } = createMemoryCluster(seededRandom(1), parts.clock);

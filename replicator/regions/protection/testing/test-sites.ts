@@ -1,6 +1,6 @@
 /** Regions in memory, on a virtual clock, that share one directory and call each other directly. */
 import '../../../feed/follower-election.ts';
-import { defaultsOf, Failure, silentLogger, unlimitedMemory } from '#common';
+import { defaultsOf, Failure, noObservers, silentLogger, unlimitedMemory } from '#common';
 import { type Container, createObjectService, type ObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../../objects/testing/memory-cluster.ts';
 import { TestReplicas } from '../../../../quorum/testing/world.ts';
@@ -78,6 +78,7 @@ export class TestSite {
       clock,
       random,
       log: silentLogger,
+      observers: noObservers,
       memoryBudget: unlimitedMemory,
     };
     const cluster = createMemoryCluster(random, clock);

@@ -3,7 +3,14 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { defaultsOf, isFailure, silentLogger, systemClock, systemRandom } from '#common';
+import {
+  defaultsOf,
+  isFailure,
+  noObservers,
+  silentLogger,
+  systemClock,
+  systemRandom,
+} from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
 import { waitingDevice } from '#quorum';
 import type { RingView } from '#ring';
@@ -56,6 +63,7 @@ async function readCopies(machines: StormMachines): Promise<ReplicaComparison> {
       clock: systemClock,
       random: systemRandom,
       log: silentLogger,
+      observers: noObservers,
     });
     for (const id of devices) {
       const device = waitingDevice(client.device(id), () => {});

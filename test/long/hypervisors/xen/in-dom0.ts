@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { silentLogger, systemClock } from '#common';
+import { noObservers, silentLogger, systemClock } from '#common';
 import { until } from '#common/testing/until';
 import type { GuestDisk } from '../../../../compute-hooks/drivers/driver.ts';
 import {
@@ -39,6 +39,7 @@ const openDriver = (Driver = LocalLibvirt<LocalOptions>) =>
     prepare: async () => undefined,
     clock: systemClock,
     log: silentLogger,
+    observers: noObservers,
   });
 
 function serve(name: string, bootIndex?: number): GuestDisk {

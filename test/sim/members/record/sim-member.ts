@@ -2,7 +2,7 @@
  * One life of a member's process: the real record and identity replica, over a modelled disk and
  * network.
  */
-import { Failure, silentLogger } from '#common';
+import { Failure, noObservers, silentLogger } from '#common';
 import {
   type CopyVersion,
   IdentityReplica,
@@ -74,6 +74,7 @@ export class SimMember {
       self: name,
       clock: cluster.scene.clock,
       log: silentLogger,
+      observers: noObservers,
       others: () => this.others,
       entry: () => this.record.state.accepted,
       promisedTerm: () => this.record.state.promised.term,

@@ -141,8 +141,7 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
     startMd5,
     readLoad: () => ({ hostname, busyMs: 0, totalMs: 0, memoryUsedBytes: 0, memoryBytes }),
     findBlockDevices: async () => ({ drives: [] }),
-    createLogger: ({ work, idleness }) =>
-      createLogger({ level: world.logLevel, stream, work, idleness }),
+    createLogger: () => createLogger({ level: world.logLevel, stream }),
     createMetrics: () => createMetrics(),
     prepare: () => {},
     restart: (how) =>

@@ -1,6 +1,6 @@
 /** A region whose members run the real link. Its storage and the replicated data are models. */
 
-import { assert, Failure, isFailure, type Logger, silentLogger } from '#common';
+import { assert, Failure, isFailure, type Logger, noObservers, silentLogger } from '#common';
 import { ownRelease } from '#membership/version';
 import type { Rows } from '#quorum';
 import { ControlRecords } from '#quorum/control-records';
@@ -129,6 +129,7 @@ export class RegionMember implements NetworkHost {
         clock,
         random: scene.random,
         log: this.log(),
+        observers: noObservers,
         transport: network.transportOf(this),
         member: address,
         listenAddress: { host, port },

@@ -1,6 +1,13 @@
 /** Regions that share IAM, in memory and on a virtual clock, with cuts, crashes and rollbacks. */
 
-import { Failure, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  Failure,
+  noObservers,
+  type Random,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
 import type { RecordKey, Records } from '#objects';
 import type { AccessKey } from '../../../../authenticator.ts';
 import { blueKey, testAuthenticator } from '../../../testing/s3-test-server.ts';
@@ -136,6 +143,7 @@ export class TestRegion {
       new SharedIam({
         ...shared,
         log: silentLogger,
+        observers: noObservers,
         records: memoryRecords(rows, async () => {
           await pause();
           if (!process.isAlive) throw unreachable();
