@@ -29,7 +29,7 @@ test('runs where npm installs it', async () => {
   fs.chmodSync(place, 0o755);
   const cache = ['--cache', join(scratch, 'npm'), '--offline'];
   const [packed] = JSON.parse(
-    await runOk('npm', ['pack', '--json', ...cache, sources], { cwd: place }),
+    await runOk('npm', ['pack', '--json', '--ignore-scripts', ...cache, sources], { cwd: place }),
   ) as [{ filename: string; files: { path: string }[] }];
   const paths = packed.files.map(({ path }) => path);
   expect(paths.filter((path) => /\.test\.ts$|golden|^test\//.test(path))).toEqual([]);
