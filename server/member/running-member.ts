@@ -60,6 +60,7 @@ import { controllerData } from './controller-data.ts';
 import { MemberAccess } from './member-access.ts';
 import { memberControl } from './member-control.ts';
 import { memberRoles } from './member-roles.ts';
+import { openRoles } from './open-roles.ts';
 import type { RoleMember } from './role-member.ts';
 import { listenAlsoAt } from './shared-listeners.ts';
 
@@ -328,12 +329,8 @@ export class RunningMember {
   }
 
   private async openRoles(): Promise<void> {
-    const member = this.roleContext();
-    for (const role of memberRoles)
-      await role(member, this.roles).catch((error: unknown) => {
-        // A member that has closed meanwhile accepts no further roles.
-        if (!this.roles.disposed) this.roleFailed(error);
-      });
+    const onFailure = (error: unknown) => this.roleFailed(error);
+    await openRoles(memberRoles, { member: this.roleContext(), onFailure }, this.roles);
     this.hasRoles = true;
   }
 
