@@ -37,6 +37,7 @@ const ways: Readonly<Record<string, Way>> = {
       const sources = join(scratch, 'sources');
       await copySources(sources);
       const packed = await runOk('npm', ['pack', '--silent', '--pack-destination', srv, sources]);
+      expect(await runOk('tar', ['tzf', join(srv, packed.trim())])).toContain('/bundle/name');
       fs.renameSync(join(srv, packed.trim()), join(srv, 'pileus.tgz'));
     },
     needs: ['npm', 'git'],
