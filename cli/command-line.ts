@@ -1,7 +1,7 @@
 /** Parses the command line and runs one command. */
 
 import { type Command, CommanderError } from 'commander';
-import { isFailure, messageOf } from '#common/failure';
+import { firstErrorOf, isFailure, messageOf } from '#common/failure';
 import { printableLine } from './commands/printable.ts';
 import { linesOf } from './error-lines.ts';
 import { exitCodes } from './exit-codes.ts';
@@ -33,7 +33,8 @@ export async function runCommandLine(): Promise<number> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     const lines = linesOf(error).map((line) => withHints(printableLine(line)));
     process.stderr.write(`pileus: ${lines.join('\n')}\n`);
-    if (!isFailure(error) || process.env.PILEUS_TRACE !== undefined) console.error(error);
-    return isFailure(error) ? exitCodes[error.kind] : 70;
+    const first = firstErrorOf(error);
+    if (!isFailure(first) || process.env.PILEUS_TRACE !== undefined) console.error(error);
+    return isFailure(first) ? exitCodes[first.kind] : 70;
   }
 }

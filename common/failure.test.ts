@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Failure, isFailure, messageOf, systemCodeOf } from './failure.ts';
+import { Failure, firstErrorOf, isFailure, messageOf, systemCodeOf } from './failure.ts';
 
 describe('Failure', () => {
   test('appends its facts to the message, except undefined ones and flags', () => {
@@ -22,6 +22,12 @@ describe('Failure', () => {
     expect(systemCodeOf(new Error('plain'))).toBeUndefined();
     expect(messageOf('text')).toBe('text');
   });
+});
+
+test('failed clean-ups do not hide the first error or its code', () => {
+  const first = Object.assign(new Error('no space'), { code: 'ENOSPC' });
+  const error = new SuppressedError(new Error('b'), new SuppressedError(new Error('a'), first));
+  expect([firstErrorOf(error), systemCodeOf(error)]).toEqual([first, 'ENOSPC']);
 });
 
 test('the message of a failed clean-up names the earlier error too', () =>

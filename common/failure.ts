@@ -89,9 +89,14 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? withErrnoNames(error.message) : String(error);
 }
 
+/** The error that began a failure, without those of the clean-ups after it. */
+export const firstErrorOf = (error: unknown): unknown =>
+  error instanceof SuppressedError ? firstErrorOf(error.suppressed) : error;
+
 /** The system error code (`ENOSPC`, `EDQUOT` …) of an error or of one of its causes. */
 export function systemCodeOf(error: unknown): string | undefined {
-  for (let at = error, depth = 0; at instanceof Error && depth < 8; at = at.cause, depth++) {
+  let at = firstErrorOf(error);
+  for (let depth = 0; at instanceof Error && depth < 8; at = firstErrorOf(at.cause), depth++) {
     const name = errnoNameOf(at);
     if (name !== undefined) return name;
   }

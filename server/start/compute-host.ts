@@ -66,16 +66,14 @@ export async function runComputeHost(
   applyInstallSetting(config.settings.cloud);
   await claimWhenFree(folder);
   const stopped = firstSignal();
-  const opened = new AsyncDisposableStack();
   const host = new ComputeRole(config);
-  try {
+  {
+    await using opened = new AsyncDisposableStack();
+    opened.defer(() => releaseDataFolder(folder));
     await host.open(opened);
     print(`${config.name} is ready`);
     notifySystemdReady();
     await stopped;
-  } finally {
-    await opened.disposeAsync();
-    releaseDataFolder(folder);
   }
   process.exit(0);
 }

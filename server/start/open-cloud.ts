@@ -238,7 +238,8 @@ export async function openCloud(
     };
   } catch (error) {
     log.error({ err: error }, `start failed: ${messageOf(error)}`);
-    await opened.disposeAsync();
+    // Closing may fail too, as on a full disk, and must not hide the cause.
+    await using _closing = opened;
     throw error;
   }
 }

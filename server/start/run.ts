@@ -113,10 +113,11 @@ async function live(
   const folder = dataFolder(config.data);
   await claimWhenFree(folder);
   const stopped = firstSignal();
-  const opened = new AsyncDisposableStack();
   const refusal = new AbortController();
   const refused = once(refusal.signal, 'abort');
-  try {
+  {
+    await using opened = new AsyncDisposableStack();
+    opened.defer(() => releaseDataFolder(folder));
     await open(opened, refusal);
     print(`${config.name} is ready`);
     notifySystemdReady();
@@ -124,9 +125,6 @@ async function live(
     opened.defer(() => idleMemory.close());
     await Promise.race([stopped, refused]);
     refusal.signal.throwIfAborted();
-  } finally {
-    await opened.disposeAsync();
-    releaseDataFolder(folder);
   }
   process.exit(0);
 }
