@@ -132,6 +132,8 @@ test('every page is run', () => {
   elsewhere.push('recipes/events');
   // test/external/keys.test.ts runs these.
   elsewhere.push('recipes/replace-keys', 'recipes/vault');
+  // The drills in test/regions/ run this one.
+  elsewhere.push('tutorial/two-regions');
   expect([...Object.keys(pages), ...elsewhere].sort()).toEqual(all.sort());
 });
 
