@@ -125,6 +125,12 @@ export async function replaceWhole(disk: Disk, path: string, content: Uint8Array
   await disk.syncDirectory(dirname(path));
 }
 
+/** Turns a system error of a full disk into its failure. Other errors stay as they are. */
+export function asDiskFull(error: unknown, path: string): unknown {
+  const failure = diskFailure(error, path);
+  return failure.code === 'disk-full' ? failure : error;
+}
+
 export function diskFailure(error: unknown, path: string): Failure {
   if (error instanceof Failure) return error;
   const systemCode = systemCodeOf(error);

@@ -1,6 +1,6 @@
 /** Opens the cloud of `pileus up`, alone or as a member: folder, devices, then the planes. */
 
-import { Idleness, messageOf, type Random, randomHex, WorkHealth } from '#common';
+import { asDiskFull, Idleness, messageOf, type Random, randomHex, WorkHealth } from '#common';
 import { openProcessClock } from '#membership/clock/process-clock';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { type ArrangeOptions, arrangeDisks } from '#membership/disks/arrange-disks';
@@ -240,7 +240,7 @@ export async function openCloud(
     log.error({ err: error }, `start failed: ${messageOf(error)}`);
     // Closing may fail too, as on a full disk, and must not hide the cause.
     await using _closing = opened;
-    throw error;
+    throw asDiskFull(error, folder.root);
   }
 }
 
