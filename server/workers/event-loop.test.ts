@@ -3,7 +3,7 @@ import { VirtualClock } from '#common';
 import { readMachineLoad } from '#core/dashboard/history/machine-load';
 import { watchIdleCores } from './event-loop.ts';
 
-/** Of eight CPUs one is busy. The others wait for disks, which Node.js reports as no time at all. */
+/** One of eight CPUs is busy. The others wait for disks, which Node.js does not report. */
 async function idleCoresWithin(cores: number): Promise<number> {
   const clock = new VirtualClock();
   const timesOf = (user: number) => ({ user, nice: 0, sys: 0, irq: 0, idle: 0 });
