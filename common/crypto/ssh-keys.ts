@@ -1,4 +1,4 @@
-/** An SSH key is stored as an access key that is named after it (proxy/sftp/DESIGN.md). */
+/** An SSH key is stored as an access key that is named after it and its user (proxy/sftp/DESIGN.md). */
 import { createPublicKey, hash } from 'node:crypto';
 import { Failure } from '../failure.ts';
 
@@ -14,22 +14,22 @@ export async function parseSshKey(text: string) {
   const bits = createPublicKey(key.getPublicPEM()).asymmetricKeyDetails?.modulusLength;
   if (key.type === 'ssh-dss' || (bits ?? rsaBitsMin) < rsaBitsMin)
     throw refused('The SSH key is too weak. Create one with `ssh-keygen -t ed25519`');
-  return { accessKey: accessKeyOfSshKey(key.getPublicSSH()), comment: key.comment.slice(0, 64) };
+  return { digest: digestOfSshKey(key.getPublicSSH()), comment: key.comment.slice(0, 64) };
 }
 
 /** `key` is the public key in SSH's wire format. */
-export const accessKeyOfSshKey = (key: Uint8Array): string =>
-  `ssh-${hash('sha256', key, 'base64url')}`;
+export const digestOfSshKey = (key: Uint8Array): string => hash('sha256', key, 'base64url');
 
-export const isSshKey = (accessKey: string): boolean => /^ssh-[\w-]{43}$/.test(accessKey);
+/** Anybody may know a public key, so one user's copy of it must not affect another's login. */
+export const accessKeyOfSshKey = (digest: string, userName: string): string =>
+  `ssh-${digest}.${hash('sha256', userName, 'base64url').slice(0, 22)}`;
+
+export const isSshKey = (accessKey: string): boolean =>
+  /^ssh-[\w-]{43}\.[\w-]{22}$/.test(accessKey);
+
+/** Whoever could choose such an access key would receive the logins of its user. */
+export const reservedForSsh = 'Access keys of this form are reserved for SSH keys. Choose another.';
 
 /** As `ssh-keygen -l` prints it. */
 export const fingerprintOf = (accessKey: string): string =>
-  `SHA256:${accessKey.slice(4).replaceAll('-', '+').replaceAll('_', '/')}`;
-
-/** Any other text stays as it is. */
-export const accessKeyOfFingerprint = (text: string): string =>
-  text.replace(
-    /^SHA256:(.+)$/,
-    (_, digest: string) => `ssh-${digest.replaceAll('+', '-').replaceAll('/', '_')}`,
-  );
+  `SHA256:${accessKey.slice(4, 47).replaceAll('-', '+').replaceAll('_', '/')}`;

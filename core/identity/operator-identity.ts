@@ -1,6 +1,7 @@
 /** Projects and users for the operator's commands. Names are those of the default domain. */
 
 import { assert, Failure } from '#common';
+import { accessKeyOfSshKey } from '#common/crypto/ssh-keys';
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
 import { type Accounts, roleNamed } from './accounts.ts';
 import type { Db, IdentityCore } from './core.ts';
@@ -45,8 +46,8 @@ export interface UserKey {
 }
 
 export interface NewKey {
-  /** Random by default. */
-  readonly accessKey?: string | undefined;
+  /** The digest of a public key, which makes the new key an SSH key. */
+  readonly sshKey?: string | undefined;
   /** By default the user's default project. */
   readonly project?: string | undefined;
   readonly name?: string | undefined;
@@ -238,7 +239,7 @@ export class OperatorIdentity {
     }));
   }
 
-  async createKey(user: string, { accessKey, project, name, expiresAtMs }: NewKey) {
+  async createKey(user: string, { sshKey, project, name, expiresAtMs }: NewKey) {
     const { core } = this;
     const expiresAtUs = expiresAtMs === undefined ? undefined : expiresAtMs * 1000;
     if (expiresAtUs !== undefined && expiresAtUs <= core.clock.nowUs())
@@ -248,7 +249,9 @@ export class OperatorIdentity {
         'The key would have expired. Give a later time',
       );
     const userId = (await this.get('user', user)).id;
-    const home = project ?? (await users.get(core.db, userId)).default_project_id;
+    const holder = await users.get(core.db, userId);
+    const home = project ?? holder.default_project_id;
+    const accessKey = sshKey && accessKeyOfSshKey(sshKey, holder.name);
     const id = home === null ? '' : (await this.get('project', home)).id;
     const now = { nowUs: core.clock.nowUs() };
     if ((await effectiveRoles(core.facts, userId, { type: 'project', id }, now)).length === 0) {

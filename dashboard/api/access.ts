@@ -50,8 +50,8 @@ export const applicationCredentials = new Collection<ApplicationCredential>(
 
 /** An SSH key is an access key that is named after its fingerprint. */
 export const fingerprintOf = (accessKey: string): string | undefined =>
-  /^ssh-[\w-]{43}$/.test(accessKey)
-    ? `SHA256:${accessKey.slice(4).replaceAll('-', '+').replaceAll('_', '/')}`
+  /^ssh-[\w-]{43}\.[\w-]{22}$/.test(accessKey)
+    ? `SHA256:${accessKey.slice(4, 47).replaceAll('-', '+').replaceAll('_', '/')}`
     : undefined;
 
 export const s3Keys = new Collection<S3Key>(() => listKeys(false));

@@ -1,7 +1,7 @@
 /** Who logs in: an access key with its secret, or a user with an SSH key. */
 import { hash, timingSafeEqual } from 'node:crypto';
 import ssh2, { type AuthContext, type PublicKeyAuthContext } from 'ssh2';
-import { accessKeyOfSshKey } from '#common/crypto/ssh-keys';
+import { accessKeyOfSshKey, digestOfSshKey } from '#common/crypto/ssh-keys';
 import type { Caller } from '../s3/request/request.ts';
 import { findKey, type KeySources, type ResolvedKey } from '../s3/sigv4/find-key.ts';
 import { Refusal, unless } from './refusal.ts';
@@ -21,8 +21,9 @@ export async function checkLogin(
     return key && timingSafeEqual(digest(key.secret), digest(attempt.password)) ? key : undefined;
   }
   if (attempt.method !== 'publickey') return undefined;
-  const key = await findUsableKey(accessKeyOfSshKey(attempt.key.data), keys);
-  return key?.caller.identity.userName === attempt.username && isSigned(attempt) ? key : undefined;
+  const accessKey = accessKeyOfSshKey(digestOfSshKey(attempt.key.data), attempt.username);
+  const key = await findUsableKey(accessKey, keys);
+  return key && isSigned(attempt) ? key : undefined;
 }
 
 function isSigned({ key, blob, signature, hashAlgo }: PublicKeyAuthContext): boolean {

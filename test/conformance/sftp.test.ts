@@ -65,10 +65,11 @@ test('a key that is added in the dashboard logs in until a command suspends it',
   await person.row(fingerprint).waitFor();
   const logsIn = async () => (await sftp('ls private', 'admin', '-i', 'own')).code === 0;
   expect(await logsIn()).toBe(true);
-  await expect(cloud.pileus(['user', 'ssh-key', 'add', 'partner', at('own.pub')])).rejects.toThrow(
-    'A user has the key',
-  );
-  await cloud.pileus(['user', 'ssh-key', 'suspend', fingerprint]);
+  const add = (user: string) => cloud.pileus(['user', 'ssh-key', 'add', user, at('own.pub')]);
+  await expect(add('admin')).rejects.toThrow('A user named admin has the key');
+  await add('partner');
+  await cloud.pileus(['user', 'ssh-key', 'suspend', 'admin', fingerprint]);
+  expect(await cloud.pileus(['user', 'ssh-key', 'list', 'partner'])).not.toContain('suspended');
   expect(await logsIn()).toBe(false);
   expect(await cloud.pileus(['user', 'ssh-key', 'list', 'admin'])).toContain(fingerprint);
   await cloud.pileus(['user', 'ssh-key', 'delete', 'admin', fingerprint]);

@@ -1,6 +1,6 @@
 /** `pileus sftp on|off|show`: buckets over SFTP. */
 import type { Command } from 'commander';
-import { accessKeyOfSshKey, fingerprintOf } from '#common/crypto/ssh-keys';
+import { accessKeyOfSshKey, digestOfSshKey, fingerprintOf } from '#common/crypto/ssh-keys';
 import { Failure } from '#common/failure';
 import { hostKeyFile } from '#membership/folder/sftp-host-key';
 import { call } from '#server/operator/client';
@@ -63,7 +63,7 @@ async function show(options: OutputOptions): Promise<void> {
     );
   const { hostname, port } = new URL(endpoint);
   const host = hostname.replace(/^\[|\]$/g, '');
-  const fingerprint = fingerprintOf(accessKeyOfSshKey(key.getPublicSSH()));
+  const fingerprint = fingerprintOf(accessKeyOfSshKey(digestOfSshKey(key.getPublicSSH()), ''));
   const line = `${port === '22' ? host : `[${host}]:${port}`} ${key.type} ${key.getPublicSSH().toString('base64')}`;
   if (options.json === true) return print({ endpoint, fingerprint, known_hosts: line });
   print(renderFields({ SFTP: endpoint, 'host key': fingerprint, known_hosts: line }));

@@ -1,7 +1,7 @@
 /** `pileus user key …`: the S3 keys of a user. */
 
 import type { Command } from 'commander';
-import { accessKeyOfFingerprint, fingerprintOf, isSshKey } from '#common/crypto/ssh-keys';
+import { fingerprintOf, isSshKey } from '#common/crypto/ssh-keys';
 import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import {
@@ -25,22 +25,20 @@ export interface CreateOptions extends OutputOptions {
 export const ofUser = (name: string, about: string): Command =>
   cloudCommand(name, about).argument('<user>', 'name or id');
 
-export const switching = (
-  verb: 'suspend' | 'resume',
-  about: string,
-  what = '<access-key>',
-): Command =>
+const switching = (verb: 'suspend' | 'resume', about: string): Command =>
   cloudCommand(verb, about)
-    .argument(what, 'of any user or service account')
-    .action(async (key: string, options: OutputOptions) => {
-      const state = await call(folderOf(options), `user-key-${verb}`, {
-        key: accessKeyOfFingerprint(key),
-      });
-      const { user, project, is_suspended } = state;
-      const text = `The key ${key} of ${user} in project ${project} is ${is_suspended ? 'suspended' : 'active'}.`;
-      print(options.json === true ? state : printableLine(text));
-      if (is_suspended) await confirmRegions(folderOf(options));
-    });
+    .argument('<access-key>', 'of any user or service account')
+    .action((key: string, options: OutputOptions) => switchKey(verb, key, options));
+
+export async function switchKey(verb: 'suspend' | 'resume', key: string, options: OutputOptions) {
+  const state = await call(folderOf(options), `user-key-${verb}`, { key });
+  const { user, project, is_suspended } = state;
+  const text = `The key ${shownKey(key)} of ${user} in project ${project} is ${is_suspended ? 'suspended' : 'active'}.`;
+  print(options.json === true ? state : printableLine(text));
+  if (is_suspended) await confirmRegions(folderOf(options));
+}
+
+const shownKey = (key: string): string => (isSshKey(key) ? fingerprintOf(key) : key);
 
 export function keyCommand(): Command {
   const create = ofUser('create', "create an S3 key with the user's rights, and print its secret")
@@ -83,11 +81,7 @@ export const renderKeys = (keys: readonly UserKey[], heading = 'access key'): st
   renderTable(
     ['name', heading, 'project', 'created', 'expires', 'last used', 'status'],
     keys.map((key) => [
-      ...[
-        key.name ?? '-',
-        isSshKey(key.access_key) ? fingerprintOf(key.access_key) : key.access_key,
-        key.project,
-      ],
+      ...[key.name ?? '-', shownKey(key.access_key), key.project],
       ...[key.created_at, key.expires_at, key.last_used_at].map((time) =>
         time === null ? '-' : `${time.slice(0, 16)}Z`,
       ),

@@ -1,25 +1,20 @@
 /** `pileus user ssh-key …`: the SSH keys with which a user logs in to SFTP. */
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import {
-  accessKeyOfFingerprint,
-  fingerprintOf,
-  isSshKey,
-  parseSshKey,
-} from '#common/crypto/ssh-keys';
+import { fingerprintOf, isSshKey, parseSshKey } from '#common/crypto/ssh-keys';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { expiryArgument, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { confirmRegions } from './ending.ts';
-import { type CreateOptions, ofUser, renderKeys, switching } from './key.ts';
+import { type CreateOptions, ofUser, renderKeys, switchKey } from './key.ts';
 
 async function add(name: string, path: string, options: CreateOptions): Promise<void> {
   const read = () => readFileSync(path === '-' ? 0 : path, 'utf8');
   const text = await Promise.try(read).catch((error: unknown) => {
     throw new Failure('invalid', 'bad-arguments', `Cannot read ${path}: ${messageOf(error)}`);
   });
-  const { accessKey: sshKey, comment } = await parseSshKey(text);
+  const { digest: sshKey, comment } = await parseSshKey(text);
   const { project, name: keyName = comment || undefined, expires: expiresAtMs } = options;
   const request = { name, project, keyName, expiresAtMs, sshKey };
   const { secret_key: _, ...added } = await call(
@@ -29,13 +24,32 @@ async function add(name: string, path: string, options: CreateOptions): Promise<
   ).catch((error: unknown) => {
     if (!isFailure(error) || !['duplicate', 'iam-entity-already-exists'].includes(error.code))
       throw error;
-    const message = `A user has the key in ${path} already. Create another with \`ssh-keygen -t ed25519\``;
+    const message = `A user named ${name} has the key in ${path} already. Create another with \`ssh-keygen -t ed25519\``;
     throw new Failure('conflict', 'key-exists', message);
   });
   print(options.json === true ? withFingerprint(added) : renderKeys([added], 'fingerprint'));
 }
 
 const withFingerprint = (key: UserKey) => ({ fingerprint: fingerprintOf(key.access_key), ...key });
+
+const listKeys = async (name: string, options: OutputOptions) =>
+  (await call(folderOf(options), 'user-key-list', { name })).filter((key) =>
+    isSshKey(key.access_key),
+  );
+
+type Change = (key: string, options: OutputOptions, name: string) => Promise<void>;
+
+/** A user that was renamed may have the key under both names. */
+const changing = (verb: string, about: string, change: Change): Command =>
+  ofUser(verb, about)
+    .argument('<fingerprint>', 'SHA256:…')
+    .action(async (name: string, fingerprint: string, options: OutputOptions) => {
+      const all = (await listKeys(name, options)).map((key) => key.access_key);
+      const keys = all.filter((key) => fingerprintOf(key) === fingerprint);
+      const message = `${name} has no SSH key ${fingerprint}. See \`pileus user ssh-key list ${name}\``;
+      if (keys.length === 0) throw new Failure('missing', 'bad-arguments', message);
+      for (const key of keys) await change(key, options, name);
+    });
 
 export function sshKeyCommand(): Command {
   const adding = ofUser('add', "let a public key log in under the user's name, with its rights")
@@ -46,21 +60,26 @@ export function sshKeyCommand(): Command {
     .action(add);
   const list = ofUser('list', "list a user's SSH keys").action(
     async (name: string, options: OutputOptions) => {
-      const all = await call(folderOf(options), 'user-key-list', { name });
-      const keys = all.filter((key) => isSshKey(key.access_key));
+      const keys = await listKeys(name, options);
       print(options.json === true ? keys.map(withFingerprint) : renderKeys(keys, 'fingerprint'));
     },
   );
-  const remove = ofUser('delete', 'delete an SSH key, and end its sessions')
-    .argument('<fingerprint>', 'SHA256:…')
-    .action(async (name: string, fingerprint: string, options: OutputOptions) => {
-      const key = accessKeyOfFingerprint(fingerprint);
+  const remove = changing(
+    'delete',
+    'delete an SSH key, and end its sessions',
+    async (key, options, name) => {
+      const fingerprint = fingerprintOf(key);
       await call(folderOf(options), 'user-key-delete', { name, key });
       print(options.json === true ? { fingerprint } : `Deleted the key ${fingerprint}.`);
       await confirmRegions(folderOf(options));
-    });
-  const suspend = switching('suspend', 'stop an SSH key, and end its sessions', '<fingerprint>');
-  const resume = switching('resume', 'let a suspended SSH key work again', '<fingerprint>');
+    },
+  );
+  const suspend = changing('suspend', 'stop an SSH key, and end its sessions', (key, options) =>
+    switchKey('suspend', key, options),
+  );
+  const resume = changing('resume', 'let a suspended SSH key work again', (key, options) =>
+    switchKey('resume', key, options),
+  );
   const commands = [adding, list, suspend, resume, remove];
   return groupCommand('ssh-key', 'add, list, suspend and delete SSH keys for SFTP', commands);
 }

@@ -7,6 +7,7 @@
  *     works.
  *  3. If another holder has taken the name meanwhile, the key is removed again.
  */
+import { isSshKey, reservedForSsh } from '#common/crypto/ssh-keys';
 import type { Records } from '#objects';
 import type { Accounts } from './accounts.ts';
 import { IamFailure } from './iam-failure.ts';
@@ -22,6 +23,7 @@ export interface ChosenKey {
   readonly secret: string;
   readonly createdMs: number;
   readonly grounds: Grounds;
+  readonly isSsh?: boolean;
   /** Gets the user's present key of that name, and may throw to refuse. */
   stateOf(present: Key | undefined): KeyTerms & Pick<Key, 'active'>;
 }
@@ -50,6 +52,7 @@ export async function checkKeyIsFree(
 export async function putChosenKey(accounts: Accounts, chosen: ChosenKey): Promise<void> {
   const { store } = accounts;
   const { account, user, accessKey, secret, createdMs } = chosen;
+  if (isSshKey(accessKey) && !chosen.isSsh) throw new IamFailure('AccessDenied', reservedForSsh);
   const former = await checkKeyIsFree(accounts, accessKey, user);
   // If another region revokes the former key meanwhile, its successor ends too.
   const fields = former ? ['key', 'active', 'terms'].map((one) => `${one}/${former.key.id}`) : [];

@@ -2,6 +2,7 @@
 
 import { type Clock, Failure } from '#common';
 import type { ListedCredential } from '#common/credentials';
+import { accessKeyOfSshKey } from '#common/crypto/ssh-keys';
 import type { Records } from '#objects';
 import { ownerId } from '../access/owner-id.ts';
 import { changeKey, checkKeyIsFree, deleteKey, putChosenKey } from './access-keys.ts';
@@ -115,8 +116,8 @@ export function iamUserAdmin(options: AccountsOptions) {
         const { keys } = await store.users.get(account, name);
         return await Promise.all(keys.map((key) => describeKey(options.records, key)));
       }),
-    createKey: (path: IamUserPath, terms: KeyTerms, accessKey?: string) =>
-      changes(path, (accounts) => createKey(accounts, { ...options, path, terms, accessKey })),
+    createKey: (path: IamUserPath, terms: KeyTerms, sshKey?: string) =>
+      changes(path, (accounts) => createKey(accounts, { ...options, path, terms, sshKey })),
     /** IAM calls a suspended key Inactive. Returns whose key it is, if IAM has it. */
     setKeySuspended: (accessKey: string, isSuspended: boolean) =>
       reads(async (accounts) => {
@@ -217,15 +218,15 @@ async function listCredentials(
 interface NewKey {
   readonly path: IamUserPath;
   readonly terms: KeyTerms;
-  /** By default a random one. */
-  readonly accessKey: string | undefined;
+  /** The digest of a public key, which makes it an SSH key. */
+  readonly sshKey: string | undefined;
   readonly clock: Clock;
   readonly records: Records;
 }
 
 const keysMax = 100;
 
-async function createKey(accounts: Accounts, { path, terms, accessKey, clock, records }: NewKey) {
+async function createKey(accounts: Accounts, { path, terms, sshKey, clock, records }: NewKey) {
   const { account } = path;
   const { users } = accounts.store;
   const user = await users.get(account, path.name);
@@ -235,10 +236,11 @@ async function createKey(accounts: Accounts, { path, terms, accessKey, clock, re
     throw new Failure('invalid', 'bad-arguments', 'The key would have expired. Give a later time');
   if (keys.length >= keysMax)
     throw new Failure('conflict', 'too-many-keys', `${name} has ${keysMax} keys. Delete one first`);
-  if (accessKey !== undefined) {
+  if (sshKey !== undefined) {
+    const accessKey = accessKeyOfSshKey(sshKey, name);
     await checkKeyIsFree(accounts, accessKey, undefined);
     const [secret, state] = [accounts.newSecret(), { ...terms, active: true }];
-    const chosen = { account, user, accessKey, secret, createdMs, grounds: {} };
+    const chosen = { account, user, accessKey, secret, createdMs, grounds: {}, isSsh: true };
     await putChosenKey(accounts, { ...chosen, stateOf: () => state });
     const described = await describeKey(records, { ...state, id: accessKey, createdMs });
     return { ...described, secret_key: secret };

@@ -87,7 +87,7 @@ export function userCalls(
     },
     'user-key-list': ({ name }) => operator.listKeys(name),
     'user-key-create': ({ name, project, keyName, expiresAtMs, sshKey }) =>
-      operator.createKey(name, { project, name: keyName, expiresAtMs, accessKey: sshKey }),
+      operator.createKey(name, { project, name: keyName, expiresAtMs, sshKey }),
     'user-key-delete': ({ name, key }) => operator.deleteKey(name, key),
   };
 }

@@ -3,6 +3,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { isoMicros, type Random } from '#common';
+import { isSshKey, reservedForSsh } from '#common/crypto/ssh-keys';
 import type { Route } from '#core/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#core/state';
 import { factorTypes, findEnrolment } from '../../authenticate/second-factor.ts';
@@ -164,9 +165,10 @@ export function refuseRestricted(request: Request): void {
 /**
  * A key has all of its user's roles and outlives an application credential, so an application
  * credential sees only the secrets of the keys that are bound to it. An administrator can read the
- * secrets anyway.
+ * secrets anyway. Nobody sees the secret of an SSH key, which therefore signs no request.
  */
 export function maySeeSecret(request: Request, pair: StoredKeyPair): boolean {
+  if (isSshKey(pair.accessKey)) return false;
   const id = callerOf(request).info.applicationCredential?.id;
   return (
     id === undefined ||
@@ -266,7 +268,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const projectId = credential.project_id ?? null;
         const pair = pairIn(credential.blob);
         const isKey = keyTypes.includes(credential.type);
-        if (isKey) requireKeyPair(pair, projectId);
+        if (isKey) requireKeyPair(pair, projectId, true);
         const isKeyPair = isKey && pair !== undefined;
         const delegator = delegatorOf(request, projectId);
         await checkFactorAccess(db, request, credential.type);
@@ -343,7 +345,8 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const type = credential.type ?? before.type;
           const projectId = fields.updatedValue(credential.project_id, before.project_id);
           const isKey = keyTypes.includes(type);
-          if (isKey) requireKeyPair(pair, projectId);
+          const isChosen = credential.blob !== undefined || !keyTypes.includes(before.type);
+          if (isKey) requireKeyPair(pair, projectId, isChosen);
           await users.get(transaction, userId);
           const suspender = suspenderAfter(request, before, type);
           const extra = fields.mergeExtra(before.extra, fields.extraOf(credential, known));
@@ -393,7 +396,12 @@ function suspenderAfter(request: Request, before: CredentialRow, type: string) {
   return isHolder ? (present ?? 'holder') : 'administrator';
 }
 
-function requireKeyPair(pair: StoredKeyPair | undefined, projectId: string | null): void {
+function requireKeyPair(
+  pair: StoredKeyPair | undefined,
+  projectId: string | null,
+  isChosen: boolean,
+): void {
   if (pair === undefined || projectId === null)
     throw badRequest('An ec2 credential needs a project_id and a blob with access and secret.');
+  if (isChosen && isSshKey(pair.accessKey)) throw badRequest(reservedForSsh);
 }

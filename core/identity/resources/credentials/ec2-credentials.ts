@@ -1,7 +1,7 @@
 /** EC2 key pairs of users (OS-EC2), which are the S3 keys. */
 
 import Type from 'typebox';
-import { parseSshKey } from '#common/crypto/ssh-keys';
+import { accessKeyOfSshKey, parseSshKey } from '#common/crypto/ssh-keys';
 import { messageOf } from '#common/failure';
 import type { Route } from '#core/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
@@ -97,7 +97,8 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         await projects.get(db, projectId);
         const malformed = 'expires_at must be a time in ISO 8601, such as 2030-01-31T12:00:00Z.';
         const ssh = await readSshKey(request.body.ssh_public_key);
-        const pair = { ...newKeyPair(core.random), ...(ssh && { accessKey: ssh.accessKey }) };
+        const accessKey = ssh && accessKeyOfSshKey(ssh.digest, user.name);
+        const pair = { ...newKeyPair(core.random), ...(accessKey && { accessKey }) };
         if (ssh !== undefined) await refuseIamKey(core, pair);
         const options = {
           name: name ?? (ssh?.comment || undefined),

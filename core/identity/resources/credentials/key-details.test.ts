@@ -1,3 +1,4 @@
+import ssh2 from 'ssh2';
 import { expect, onTestFinished, test } from 'vitest';
 import { adminToken, call, textAt } from '../../testing/client.ts';
 import { startTestCloud } from '../../testing/cloud.ts';
@@ -33,6 +34,40 @@ test('an EC2 key has a name and a creation date, and stays listed when it has ex
   expect((await call(cloud, 'GET', path, { token })).body).toMatchObject({
     credentials: [{ name: 'ci', created_at: time, expires_at: time, last_used_at: null }],
   });
+});
+
+test('an SSH key is its user’s alone, and nobody sees or chooses its secret or its name', async () => {
+  const cloud = await startTestCloud();
+  onTestFinished(() => cloud.close());
+  const token = await adminToken(cloud);
+  const ssh_public_key = ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 }).public;
+  const add = async (name: string) => {
+    const user = await cloud.identity.createUser({ project: name, name, password: 'p', s3: false });
+    const body = { tenant_id: user.projectId, ssh_public_key };
+    return await call(cloud, 'POST', `/v3/users/${user.userId}/credentials/OS-EC2`, {
+      token,
+      body,
+    });
+  };
+  const [added, other] = [await add('ann'), await add('bob')];
+  for (const { body } of [added, other])
+    expect(body).toMatchObject({ credential: { secret: null } });
+  const send = (method: 'POST' | 'PATCH', id: string, credential: object) =>
+    call(cloud, method, `/v3/credentials${id && `/${id}`}`, { token, body: { credential } });
+  const blob = JSON.stringify({ access: textAt(added, 'credential.access'), secret: 'chosen' });
+  const project_id = textAt(other, 'credential.tenant_id');
+  const id = textAt(added, 'credential.credential_id');
+  const opaque = textAt(
+    await send('POST', '', { type: 'text', blob, project_id }),
+    'credential.id',
+  );
+  const replies = [
+    await send('POST', '', { type: 'ec2', blob, project_id }),
+    await send('PATCH', opaque, { type: 'ec2' }),
+    await send('PATCH', id, { blob }),
+    await send('PATCH', id, { type: 'ec2-suspended' }),
+  ];
+  expect(replies.map(({ status }) => status)).toEqual([400, 400, 400, 200]);
 });
 
 test('a suspended key stays listed and keeps its name, until it is resumed or deleted', async () => {

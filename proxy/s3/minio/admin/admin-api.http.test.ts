@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import type { AuditRecord } from '#common/audit/audit-record';
+import { accessKeyOfSshKey, digestOfSshKey } from '#common/crypto/ssh-keys';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import { accessKeyCalls } from '../../iam/access-keys.ts';
@@ -72,6 +73,11 @@ const writes = async (by: Signer) =>
   (await send(world, { ...by, method: 'PUT', path: '/photos/b' })).status;
 const allow = (Action: string, Resource = '*') => ({ Effect: 'Allow', Action, Resource });
 const readOnly = JSON.parse(policyOf(allow('s3:GetObject', 'arn:aws:s3:::photos/*')));
+
+test('nobody chooses the access key of an SSH key', async () => {
+  const accessKey = accessKeyOfSshKey(digestOfSshKey(random.bytes(32)), 'partner');
+  expect([await addUser(accessKey), await addKey(accessKey, {})]).toEqual([403, 403]);
+});
 
 test('a body of several fragments is decrypted only if it is whole', async () => {
   const data = random.bytes(40_000);
