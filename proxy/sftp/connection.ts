@@ -7,6 +7,7 @@ import type { Trace } from '../exchange.ts';
 import { keyDigest } from '../request-log/filter.ts';
 import type { KeySources, ResolvedKey } from '../s3/sigv4/find-key.ts';
 import { SubRequestBody } from '../sub-request-body.ts';
+import { recheckMs } from './grant.ts';
 import { checkLogin, findCaller } from './log-in.ts';
 import { Refusal } from './refusal.ts';
 import { type RequestParts, S3Requests } from './s3-requests.ts';
@@ -17,7 +18,7 @@ export interface ConnectionParts extends RequestParts {
   /** A private key in PEM or OpenSSH's format. */
   readonly hostKey: () => string;
   readonly log: Logger;
-  /** By project: the connections, and the bytes of writes that came early. */
+  /** By project: the connections with their further sessions, and the bytes of writes that came early. */
   readonly connections: Shares;
   readonly early: Shares;
   /** Gets work that the listener waits for when it closes. */
@@ -36,7 +37,6 @@ const algorithms = {
 } as Algorithms;
 
 export const loginMsMax = 60_000;
-export const recheckMs = 2_500;
 const loginBytesMax = 128 * 1024;
 /** An SSH agent offers each of its keys. */
 const attemptsMax = 20;
@@ -81,6 +81,8 @@ export class SshConnection {
     client.on('authentication', (attempt) => this.watch(this.authenticate(attempt)));
     client.on('session', (accept, reject) => {
       if (this.login === undefined || this.sessions >= sessionsMax) return reject();
+      if (this.sessions > 0 && !this.parts.connections.tryTake(this.login.caller.account))
+        return reject();
       this.openSession(accept(), this.login, printsErrors);
     });
   }
@@ -120,10 +122,12 @@ export class SshConnection {
   private openSession(session: Session, login: ResolvedKey, printsErrors: boolean): void {
     const { parts, socket } = this;
     const ended = new AbortController();
+    const { account } = login.caller;
+    const closed = AbortSignal.any([ended.signal, this.closed.signal]);
     this.sessions += 1;
-    session.once('close', () => {
-      this.sessions -= 1;
-      ended.abort();
+    session.once('close', () => ended.abort());
+    closed.addEventListener('abort', () => {
+      if (--this.sessions > 0) parts.connections.release(account);
     });
     const refuse = (accept: () => ssh2.ServerChannel | undefined) => {
       const channel = accept();
@@ -136,9 +140,8 @@ export class SshConnection {
       // ssh2 gives no channel for a second request of a session.
       const channel = name === 'sftp' ? accept() : reject?.();
       if (!channel) return;
-      const s3 = new S3Requests(parts, () => findCaller(login, parts.keys), this.address);
-      const closed = AbortSignal.any([ended.signal, this.closed.signal]);
-      const { account } = login.caller;
+      const peer = { account, address: this.address };
+      const s3 = new S3Requests(parts, () => findCaller(login, parts.keys), peer);
       this.watch(serveChannel({ ...parts, s3, account, channel, socket, closed, printsErrors }));
     });
   }

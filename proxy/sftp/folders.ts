@@ -6,6 +6,8 @@ import type { Attributes, Entry } from './packets.ts';
 import { exists, noSuchFile, Refusal, refusalOf, unless } from './refusal.ts';
 import type { Call, S3Requests } from './s3-requests.ts';
 
+const pageBytesMax = 2 * 1024 ** 2;
+
 /** Relative paths begin at the root, which lists the buckets. */
 export const absolute = (path: string): string => posix.resolve('/', path);
 
@@ -66,7 +68,10 @@ async function* listBuckets(s3: S3Requests): AsyncGenerator<Entry> {
 }
 
 async function* listPrefix(s3: S3Requests, folder: S3Address): AsyncGenerator<Entry> {
-  const query = { prefix: prefixOf(folder), delimiter: '/' };
+  // An open folder holds a page.
+  using held = new DisposableStack();
+  const spare = held.adopt(s3.takeSpare(pageBytesMax), (one) => one?.release());
+  const query = { prefix: prefixOf(folder), delimiter: '/', ...(!spare && { 'max-keys': '20' }) };
   let page = await listKeys(s3, folder.bucket, query);
   if (page.entries.length === 0 && folder.key !== '') throw noSuchFile();
   for (;;) {

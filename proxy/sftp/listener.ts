@@ -22,16 +22,20 @@ export interface SftpServer {
 
 export const loginsMax = 128;
 const connectionsMax = 512;
+/** Its queued requests, and its unsent responses. */
+const sessionBytes = 1024 ** 2;
 const earlyBytesMax = 128 * 1024 ** 2;
 
 export async function listenSftp(options: SftpOptions): Promise<SftpServer> {
   const open = new Set<SshConnection>();
   const working = new Set<Promise<void>>();
+  // Sessions and early writes come on top of the budget, in proportion to it.
+  const bytes = options.memoryBudget.transfers.slotsMax;
   const parts: ConnectionParts = {
     ...options,
     ended: noteEnded('sftp', options),
-    connections: new Shares(connectionsMax),
-    early: new Shares(earlyBytesMax),
+    connections: new Shares(Math.min(connectionsMax, Math.floor((2 * bytes) / sessionBytes))),
+    early: new Shares(Math.min(earlyBytesMax, 2 * bytes)),
     track: (work) => {
       working.add(work);
       void work.then(() => working.delete(work));

@@ -1,6 +1,14 @@
 /** The S3 requests of one login. They pass S3's pipeline, so every rule of S3 applies to them. */
 import { Buffer } from 'node:buffer';
-import { assert, type Clock, giveBack, type MemoryBudget, type Random, randomHex } from '#common';
+import {
+  assert,
+  type Clock,
+  giveBack,
+  type MemoryBudget,
+  type Random,
+  randomHex,
+  type SpareMemory,
+} from '#common';
 import type { ObjectService } from '#objects';
 import type { Ended, ExchangeBody, Handler, Reply } from '../exchange.ts';
 import type { Dispatch, S3Exchange } from '../s3/context.ts';
@@ -27,6 +35,8 @@ export interface Call extends S3Address {
   readonly body?: ExchangeBody;
   /** Replaces the operation's route, and authorizes itself. */
   readonly run?: Dispatch;
+  /** Receives the request. */
+  readonly grant?: { opened: Parameters<Dispatch> | undefined };
 }
 
 /** A successful response, which holds memory until it is closed. */
@@ -37,6 +47,11 @@ export interface Answer {
   close(): Promise<void>;
 }
 
+interface Peer {
+  readonly account: string;
+  readonly address: string;
+}
+
 const routesByName = Map.groupBy(routes, ({ operation }) => operation);
 const noBody = Buffer.alloc(0);
 
@@ -44,12 +59,19 @@ export class S3Requests {
   readonly parts: RequestParts;
   /** With the key's present rights. It fails once the key has stopped working. */
   readonly findCaller: () => Promise<Caller>;
-  private readonly remoteAddress: string;
+  private readonly peer: Peer;
 
-  constructor(parts: RequestParts, findCaller: () => Promise<Caller>, remoteAddress: string) {
+  constructor(parts: RequestParts, findCaller: () => Promise<Caller>, peer: Peer) {
     this.parts = parts;
     this.findCaller = findCaller;
-    this.remoteAddress = remoteAddress;
+    this.peer = peer;
+  }
+
+  /** For a buffer that makes the session faster. Undefined if the budget has no room for it. */
+  takeSpare(bytes: number): SpareMemory | undefined {
+    const [{ spare }, { account }] = [this.parts.memoryBudget, this.peer];
+    if (!spare.tryTake(account, bytes)) return undefined;
+    return { bytes, release: () => spare.release(account, bytes) };
   }
 
   /** For a response that is a document, or empty. */
@@ -117,12 +139,13 @@ export class S3Requests {
       body: call.body ?? new SubRequestBody(noBody, 0),
       transactionId: `tx${randomHex(this.parts.random, 12)}`,
       startedMs: this.parts.clock.monotonicMs(),
-      peer: { remoteAddress: this.remoteAddress },
+      peer: { remoteAddress: this.peer.address },
       secure: true,
       delegation: {
         ...{ caller, operation, address: { bucket, key }, query: new Map(Object.entries(query)) },
         run: (request, services) => {
           services.keyUses.note(caller, 's3', request.nowMs);
+          if (call.grant) call.grant.opened = [request, services];
           return dispatch(request, services);
         },
       },

@@ -1,11 +1,11 @@
 /**
  * Runs an SFTP session on an SSH channel. The next request is read only when the previous response
- * has left, so SSH's window of 2 MiB bounds what a client can queue.
+ * has left. Queued requests take spare memory, and without that the socket is paused.
  */
 import type { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { ServerChannel } from 'ssh2';
-import { isFailure, type Logger } from '#common';
+import { isFailure, type Logger, type SpareMemory } from '#common';
 import {
   encode,
   Fields,
@@ -15,7 +15,7 @@ import {
   responses,
 } from './packets.ts';
 import { refusalOf } from './refusal.ts';
-import { Session } from './session.ts';
+import { handleIdleMs, Session } from './session.ts';
 import type { UploadParts } from './upload.ts';
 
 export interface ChannelParts extends UploadParts {
@@ -28,7 +28,9 @@ export interface ChannelParts extends UploadParts {
   readonly printsErrors: boolean;
 }
 
-const unsentBytesMax = 512 * 1024;
+const unsentBytesMax = 256 * 1024;
+/** The window of ssh2, and as much again that it buffers. */
+const queuedBytesMax = 4 * 1024 ** 2;
 export const sweepMs = 30_000;
 const version = 3;
 
@@ -51,6 +53,19 @@ export async function serveChannel(parts: ChannelParts): Promise<void> {
   };
   let timer = clock.after(sweepMs, sweep);
 
+  let queue: SpareMemory | undefined;
+  let isStalled = false;
+  function limitQueue(): void {
+    if (channel.readableLength <= 2 * packetBytesMax) return;
+    queue ??= parts.s3.takeSpare(queuedBytesMax);
+    if (queue !== undefined) return;
+    // Only the socket can bring the window for which a response waits.
+    if (!isStalled) return void socket.pause();
+    const { early, account } = parts;
+    if (!early.tryTake(account, queuedBytesMax)) return void socket.destroy();
+    queue = { bytes: queuedBytesMax, release: () => early.release(account, queuedBytesMax) };
+  }
+
   async function take(length: number): Promise<Buffer | undefined> {
     while (!closed.aborted && !channel.readableEnded) {
       if (isSweepDue) {
@@ -60,6 +75,9 @@ export async function serveChannel(parts: ChannelParts): Promise<void> {
       }
       const bytes: Buffer | null = channel.read(length);
       if (bytes !== null) return bytes.length === length ? bytes : undefined;
+      queue?.release();
+      queue = undefined;
+      socket.resume();
       await changed();
     }
     return undefined;
@@ -70,11 +88,17 @@ export async function serveChannel(parts: ChannelParts): Promise<void> {
     socket.cork();
     process.nextTick(() => socket.uncork());
     for (const piece of encode(id, response)) channel.write(piece, wake);
+    const untilMs = clock.monotonicMs() + handleIdleMs;
     while (
       !closed.aborted &&
       (channel.writableLength > 0 || socket.writableLength > unsentBytesMax)
-    )
+    ) {
+      if (clock.monotonicMs() > untilMs) socket.destroy();
+      isStalled = channel.writableLength > 0;
+      if (isStalled) socket.resume();
       await changed();
+    }
+    isStalled = false;
   }
 
   function refuse(type: number | undefined, error: unknown): Response {
@@ -92,7 +116,7 @@ export async function serveChannel(parts: ChannelParts): Promise<void> {
   }
 
   channel.on('readable', wake).on('end', wake);
-  socket.on('drain', wake);
+  socket.on('drain', wake).on('data', limitQueue);
   closed.addEventListener('abort', wake);
   try {
     for (let head = await take(4); head !== undefined; head = await take(4)) {
@@ -106,7 +130,8 @@ export async function serveChannel(parts: ChannelParts): Promise<void> {
     }
   } finally {
     timer.cancel();
-    socket.off('drain', wake);
+    socket.off('drain', wake).off('data', limitQueue).resume();
+    queue?.release();
     await session.release('all');
     channel.exit(0);
     channel.end();

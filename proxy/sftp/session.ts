@@ -28,6 +28,7 @@ interface Listing {
   readonly attributes: Attributes;
   readonly entries: AsyncGenerator<Entry>;
   next: IteratorResult<Entry>;
+  close(): Promise<unknown>;
 }
 
 type Opened = Upload | Download | Listing;
@@ -35,7 +36,7 @@ type Opened = Upload | Download | Listing;
 const handlesMax = 64;
 /** So many names of the greatest length fit into a packet. */
 const namesPerResponse = 100;
-const handleIdleMs = 600_000;
+export const handleIdleMs = 600_000;
 const ok = responses.status('ok', 'Success');
 const endOfFile = responses.status('endOfFile', 'End of file');
 
@@ -59,7 +60,12 @@ export class Session {
         return await this.add(async () => {
           const entries = listFolder(s3, path());
           const attributes = { size: undefined, modifiedMs: this.nowMs() };
-          return { attributes, entries, next: await entries.next() };
+          return {
+            attributes,
+            entries,
+            next: await entries.next(),
+            close: () => entries.return(undefined),
+          };
         });
       case types.read:
         return await read(opened(), fields.uint64(), fields.uint32());
@@ -106,7 +112,8 @@ export class Session {
     const beforeMs = this.parts.s3.parts.clock.monotonicMs() - handleIdleMs;
     for (const { opened, usedMs } of this.handles.values()) {
       if (which === 'idle' && usedMs > beforeMs) continue;
-      if (opened instanceof Download) await opened.close();
+      if (opened instanceof Download || (which === 'all' && 'entries' in opened))
+        await opened.close();
       if (!(opened instanceof Upload)) continue;
       const cause = which === 'idle' ? 'was idle for 10 minutes' : 'was not closed';
       await opened.discard(new Refusal('failure', `The file ${cause}. Upload it again`));
@@ -150,7 +157,7 @@ export class Session {
   private async close(handle: string): Promise<void> {
     const opened = this.find(handle);
     this.handles.delete(handle);
-    if ('close' in opened) await opened.close();
+    await opened.close();
   }
 
   /** Clients ask for a file by its name while they write it. */

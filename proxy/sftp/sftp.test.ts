@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { promisify } from 'node:util';
 import ssh2, { type AnyAuthMethod, type ConnectConfig, type SFTPWrapper } from 'ssh2';
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type Clock, seededRandom, systemClock, systemNet } from '#common';
-import { parseSshKey } from '#common/crypto/ssh-keys';
+import { accessKeyOfSshKey, parseSshKey } from '#common/crypto/ssh-keys';
 import { withCode } from '#common/testing/failures';
 import { until } from '#common/testing/until';
 import type { AccessKey } from '../authenticator.ts';
@@ -20,7 +20,8 @@ import {
 } from '../s3/testing/s3-test-server.ts';
 import { type Call, send } from '../s3/testing/signed-client.ts';
 import { memoryRequestLog } from '../testing/request-log.ts';
-import { loginMsMax, recheckMs } from './connection.ts';
+import { loginMsMax } from './connection.ts';
+import { recheckMs } from './grant.ts';
 import { loginsMax, type SftpServer } from './listener.ts';
 import { statuses } from './refusal.ts';
 import { sweepMs } from './serve-channel.ts';
@@ -113,6 +114,7 @@ test('reordered writes appear whole at the close, and reads may come in any orde
   for (const at of [9, ...order])
     await ask('read', reading, copy, at * 30_000, 30_000, at * 30_000);
   expect(copy.equals(data)).toBe(true);
+  await ask('close', reading);
   const logged = (await requests.find()).filter(({ api }) => api === 'sftp');
   expect(logged).toMatchObject([
     { action: 'Login', key: blueKey.accessKey },
@@ -226,8 +228,54 @@ test('roles, projects, policies and quotas apply as in S3', async () => {
   expect(await names('/box')).toEqual(['home']);
 });
 
+test('a new policy applies to open files', async () => {
+  await s3('PUT', '/box/file', { body: 'previous' });
+  const { ask, write } = await logIn();
+  const [reading, writing] = await Promise.all(
+    ['r', 'w'].map((flags) => ask<Buffer>('open', '/box/file', flags)),
+  );
+  const read = () => {
+    skippedMs += recheckMs;
+    return ask('read', reading, Buffer.alloc(1), 0, 1, 0);
+  };
+  await Promise.all([read(), write(writing as Buffer, 0, 10)]);
+  const Action = ['s3:GetObject', 's3:PutObject'];
+  const rule = { Effect: 'Deny', Principal: '*', Action, Resource: 'arn:aws:s3:::box/*' };
+  await s3('PUT', '/box?policy', { body: policyOf(rule) });
+  await expect(read()).rejects.toThrow(status('denied'));
+  await expect(ask('close', writing)).rejects.toThrow(status('denied'));
+  await s3('DELETE', '/box?policy');
+  expect((await s3('GET', '/box/file')).text).toBe('previous');
+});
+
+test('buffers take spare memory and return it, and a session works without any', async () => {
+  const { spare } = world.objects.internals.context.memoryBudget;
+  const { ask, names, client } = await logIn();
+  const transfer = async () => {
+    const writing = await ask<Buffer>('open', '/box/file', 'w');
+    const offsets = [0, 1, 2, 3, 4, 5].map((at) => at * data.length);
+    await Promise.all(offsets.map((at) => ask('write', writing, data, 0, data.length, at)));
+    await ask('close', writing);
+    const [reading, copy] = [await ask<Buffer>('open', '/box/file', 'r'), Buffer.alloc(100)];
+    for (const at of offsets.toReversed()) {
+      await ask('read', reading, copy, 0, 100, at);
+      expect(copy.equals(data.subarray(0, 100))).toBe(true);
+    }
+    await ask('opendir', '/box');
+    expect(await names('/box')).toEqual(['file']);
+  };
+  const refusing = vi.spyOn(spare, 'tryTake').mockReturnValue(false);
+  onTestFinished(() => refusing.mockRestore());
+  await transfer();
+  refusing.mockRestore();
+  await transfer();
+  expect(spare.heldBy('AUTH_blue')).toBeGreaterThanOrEqual(6 * 1024 ** 2);
+  client.destroy();
+  await until(() => spare.heldBy('AUTH_blue') === 0);
+});
+
 test('an SSH key needs its user and its private key, and ends its open upload when it stops', async () => {
-  const { accessKey } = await parseSshKey(userKey.public);
+  const accessKey = accessKeyOfSshKey((await parseSshKey(userKey.public)).digest, 'blue');
   await expect(parseSshKey(userKey.private)).rejects.toThrow(withCode('bad-ssh-key'));
   keys.set(accessKey, await testAuthenticator.s3Secret(blueKey.accessKey));
   // It has the user's public key, and signs with another.

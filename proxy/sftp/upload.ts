@@ -12,13 +12,14 @@ import { guessContentType } from '../content-types.ts';
 import type { S3Address } from '../s3/request/address.ts';
 import { SubRequestBody } from '../sub-request-body.ts';
 import { statFile } from './folders.ts';
+import { Grant } from './grant.ts';
 import { type Attributes, openFlags } from './packets.ts';
 import { exists, noSuchFile, notInPlace, Refusal, refusalOf } from './refusal.ts';
 import type { S3Requests } from './s3-requests.ts';
 
 export interface UploadParts {
   readonly s3: S3Requests;
-  /** The bytes of early writes, by project. */
+  /** The bytes of early writes and of stalled requests, by project. */
   readonly early: Shares;
   readonly account: string;
 }
@@ -33,6 +34,7 @@ export class Upload {
   private readonly parts: UploadParts;
   private readonly body: SubRequestBody & { takenBytes: number; pace?: BodyPace };
   private readonly early = new Map<number, Buffer>();
+  private readonly grant = new Grant();
   private earlyBytes = 0;
   /** The file would keep or get bytes up to here, so the writes must cover them. */
   private sizeMin = 0;
@@ -64,7 +66,7 @@ export class Upload {
       ...(isNew && { 'if-none-match': '*' }),
     };
     this.stored = this.parts.s3
-      .send({ operation: 'PutObject', ...this.path, headers, body: this.body })
+      .send({ operation: 'PutObject', ...this.path, headers, body: this.body, grant: this.grant })
       .then(
         () => undefined,
         (error: unknown) => this.abort(error),
@@ -99,7 +101,9 @@ export class Upload {
     if (this.isUntouched && this.failure === undefined)
       return await this.discard(new Refusal('ok', 'The file was closed unchanged'));
     if (!isWhole) this.abort(notInPlace());
-    await this.parts.s3.findCaller().catch((error: unknown) => this.abort(error));
+    await this.grant
+      .check(this.parts.s3, 's3:PutObject')
+      .catch((error: unknown) => this.abort(error));
     this.offered.resolve(undefined);
     await this.stored;
     this.check();
