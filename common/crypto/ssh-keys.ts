@@ -1,4 +1,4 @@
-/** An SSH key is stored as an access key that is named after it and its user (proxy/sftp/DESIGN.md). */
+/** An SSH key is stored as an access key, named after the key and user (proxy/sftp/DESIGN.md). */
 import { createPublicKey, hash } from 'node:crypto';
 import { Failure } from '../failure.ts';
 

@@ -18,7 +18,7 @@ export interface ConnectionParts extends RequestParts {
   /** A private key in PEM or OpenSSH's format. */
   readonly hostKey: () => string;
   readonly log: Logger;
-  /** By project: the connections with their further sessions, and the bytes of writes that came early. */
+  /** By project: the connections with their further sessions, and the bytes of early writes. */
   readonly connections: Shares;
   readonly early: Shares;
   /** Gets work that the listener waits for when it closes. */

@@ -1,4 +1,4 @@
-/** The right by which a file is open. A client may keep a handle for hours, so it is checked again. */
+/** The right by which a file is open. It is checked again, since a handle may last for hours. */
 import { assert } from '#common';
 import { loadAccountState } from '../access/account-state.ts';
 import { findForPolicy } from '../s3/access/bucket-rights.ts';
