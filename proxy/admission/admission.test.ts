@@ -123,7 +123,8 @@ test.each([
 test.each([
   ['more small steps start in an idle thread', 0.1, 4096, 4 * runningMax],
   ['no more start in a busy thread', 0.9, 4096, runningMax],
-  ['no more large chunks start', 0.1, mib, 4],
+  ['more large chunks start in an idle thread', 0.1, mib, 4 * 4],
+  ['no more large chunks start in a busy thread', 0.9, mib, 4],
 ])('while steps wait for a slow disk, %s', async (_, busyShare, bytes, running) => {
   const { flood, pass, visit } = await createWorld(busyShare);
   await visit('quiet');

@@ -9,9 +9,8 @@ export const runningMax = 40;
 export const runningBytesMax = 1024 * 1024;
 /** An older step no longer counts: it is waiting for a lock, a slow disk or another region. */
 const countedMsMax = 100;
-/** The same for a small step while the thread is mostly idle. Small writes share a slow sync. */
+/** The same while the thread is mostly idle: the bounds protect only the thread's time. */
 const idleCountedMsMax = 10;
-const smallBytesMax = runningBytesMax / runningMax;
 
 /** A running step. */
 export interface Slot {
@@ -101,11 +100,9 @@ export class TenantQueues {
       this.timer = undefined;
       const nowMs = this.clock.monotonicMs();
       const isIdle = this.busyMs() - wasBusyMs < (nowMs - sinceMs) / 2;
+      const oldMs = nowMs - (isIdle ? idleCountedMsMax : countedMsMax);
       for (const { running } of this.queues.values())
-        for (const slot of running) {
-          const msMax = isIdle && slot.bytes <= smallBytesMax ? idleCountedMsMax : countedMsMax;
-          if (nowMs - slot.startedMs >= msMax) this.release(slot);
-        }
+        for (const slot of running) if (slot.startedMs <= oldMs) this.release(slot);
       if (this.busy.size === 0) return;
       this.startSoon();
       this.watch();
