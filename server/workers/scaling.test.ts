@@ -15,7 +15,7 @@ interface Phase {
   readonly ceiling?: number;
   /** Cheap requests, such as GETs after PUTs, have a higher rate. */
   readonly speed?: number;
-  /** A connection moves to an added worker only between two requests of this length. */
+  /** A connection moves to another worker only between two requests of this length. */
   readonly requestSeconds?: number;
 }
 
@@ -38,24 +38,25 @@ function run(cores: number, phases: readonly Phase[], { seed = 1, ...limits } = 
   const workersMax = Math.max(7, cores - 4);
   const scaling = new Scaling({ workersMin: 1, workersMax, idleMs: 60_000, ...limits });
   let [serving, nowMs, work, grownMs] = [1, 0, 0, -coldMs];
+  let [connected, changedMs] = [1, 0];
   return phases.map((phase) => {
     const { clients = 500, streams = 0, demand = 99, penalty = 2.5, ceiling = 99 } = phase;
     const samples = Array.from({ length: (phase.seconds * 1000) / sampleMs }, () => {
       const cost = serving === 1 ? 1 : penalty * (nowMs - grownMs < coldMs ? 1.5 : 1);
-      const hasMoved = nowMs - grownMs >= 1000 * (phase.requestSeconds ?? 0);
-      const threads = hasMoved ? Math.min(serving, clients) : 1;
+      if (nowMs - changedMs >= 1000 * (phase.requestSeconds ?? 0)) connected = serving;
+      const threads = Math.min(connected, clients);
       const rate = Math.min(Math.min(threads, cores) / cost, demand, ceiling);
       // A thread that waits for a core is busy, and smaller groups use up the time below a ceiling.
       const busy = rate === demand ? rate * cost : threads;
       const cpu = Math.min(busy, cores);
       work += rate * (phase.speed ?? 1) * (1 + noise * (2 * random.unit() - 1));
       nowMs += sampleMs;
-      const loaded = hasMoved ? serving : 1;
       const utilizations = Array(serving)
         .fill(0)
-        .fill(busy / loaded, 0, loaded);
+        .fill(busy / connected, 0, connected);
       const load = { utilizations, clients, streams, work, idleCores: cores - cpu };
       const [before, next] = [serving, scaling.next({ ...load, isSettling: false }, nowMs)];
+      if (next !== before) changedMs = nowMs;
       if (next > before) grownMs = nowMs;
       serving = next;
       return { before, rate, cpu, isChange: next !== before };
@@ -151,6 +152,11 @@ test('a few long transfers get a worker each, as far as cores are idle', () => {
 test('transfers that outlast a trial get workers when their connections move', () => {
   const long = { clients: 20, streams: 20, penalty: 1, requestSeconds: 40 };
   expect(run(8, [{ ...long, seconds: 50 }])[0]).toMatchObject({ workers: 7, changes: 1 });
+  const [, later] = run(8, [
+    { ...long, seconds: 50 },
+    { ...long, seconds: hour },
+  ]);
+  expect(later?.rate, 'and keep them').toBeGreaterThan(0.9 * 7);
   const endless = { ...long, seconds: 310, requestSeconds: hour };
   expect(run(8, [endless, { ...endless, seconds: 10 }])[1]?.workers).toBe(1);
 });

@@ -174,7 +174,9 @@ export class Scaling {
       const best = Math.max(rate, bestRateOf(this.periods.slice(-rememberedPeriods)));
       return { direction: 'more', from, to, rate: best, calmPeriods: 0, waitedPeriods: 0 };
     }
-    if (from === workersMin || !this.isDue('fewer', rate, nowMs)) return undefined;
+    // Long transfers would leave the removed workers late, and return to them late.
+    if (from === workersMin || movesSlowly(load) || !this.isDue('fewer', rate, nowMs))
+      return undefined;
     // Taking back a whole step of growth delays requests, so it is tried once for each load.
     const isDoubted =
       this.confirmedRate === 0 || (!isSmall('fewer') && differ(rate, this.confirmedRate));
@@ -241,10 +243,13 @@ export class Scaling {
   }
 }
 
-/** A connection moves only between requests, so long transfers reach added workers late. */
-function awaitsConnections({ from }: Trial, { utilizations, clients, streams }: Load): boolean {
+/** A connection moves only between requests, so long transfers follow every change late. */
+const movesSlowly = ({ clients, streams }: Load): boolean => 2 * streams > clients;
+
+function awaitsConnections({ from }: Trial, load: Load): boolean {
+  const { utilizations } = load;
   return (
-    2 * streams > clients &&
+    movesSlowly(load) &&
     Math.max(...utilizations) > busyUtilization &&
     utilizations.slice(from).some((utilization) => utilization < unusedUtilization)
   );
