@@ -53,9 +53,10 @@ export class NfsServer {
  * grace, and then not before 25.5 s.
  */
 function renderConfig({ id: owner, name, smb, networks, address, snapshots }: NfsTerms): string {
-  // Ganesha reads a prefix of length 0 as a single address.
-  const halves = (network: string) =>
-    ({ '0.0.0.0/0': '0.0.0.0/1, 128.0.0.0/1', '::/0': '::/1, 8000::/1' })[network] ?? network;
+  // Ganesha reads a prefix length only from 1 to 99, and otherwise exports nothing.
+  const spelled = (network: string) =>
+    ({ '0.0.0.0/0': '0.0.0.0/1, 128.0.0.0/1', '::/0': '::/1, 8000::/1' })[network] ??
+    network.replace(/\/128$/, '');
   const exported = (id: number, path: string, pseudo: string, access: string) => `EXPORT {
   Export_Id = ${id};
   Path = "/shares/${path}/files";
@@ -65,7 +66,7 @@ function renderConfig({ id: owner, name, smb, networks, address, snapshots }: Nf
   SecType = sys;
   PrivilegedPort = true;
   ${smb ? 'Attr_Expiration_Time = 0;' : ''}
-  CLIENT { Clients = ${networks.map(halves).join(', ')}; Protocols = 4; Access_Type = ${access}; }
+  CLIENT { Clients = ${networks.map(spelled).join(', ')}; Protocols = 4; Access_Type = ${access}; }
   FSAL { Name = VFS; }
 }\n`;
   const ofSnapshots = [...exportIdsOf(snapshots)].map(([id, one]) =>

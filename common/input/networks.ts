@@ -12,5 +12,10 @@ export function parseNetwork(text: string): string {
     throw new Failure('invalid', 'bad-network', message);
   }
   const { address } = new SocketAddress({ address: typed, family });
+  // The NFS server would export nothing, also to the other networks.
+  if ((length > 99 && length < 128) || (family === 'ipv6' && address.includes('.'))) {
+    const message = `NFS cannot admit the network ${text.trim()}. Give single addresses or a prefix of at most 99 bits, and write IPv4 addresses without ::`;
+    throw new Failure('invalid', 'bad-network', message);
+  }
   return `${length === 0 ? { ipv4: '0.0.0.0', ipv6: '::' }[family] : address}/${length}`;
 }
