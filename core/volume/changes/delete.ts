@@ -75,7 +75,7 @@ export async function requestDelete(
 }
 
 /** The facts `attachment` and `snapshots` let the command line name its own remedy. */
-async function refuseDeletion(
+export async function refuseDeletion(
   core: VolumeCore,
   transaction: Tx,
   row: VolumeRow,

@@ -27,6 +27,7 @@ import { takeVolume } from '../exports/holders.ts';
 import { newProtocol } from '../exports/listeners.ts';
 import { refuseDisabled } from '../resources/services.ts';
 import { findRow, touchRow } from '../rows.ts';
+import { refuseShare } from '../shares/share-rules.ts';
 import { listUndoPoints, type RevertTarget, revertWithUndo, undoPrefixOf } from '../undo-points.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
 import { refuseClients } from '../writers.ts';
@@ -172,6 +173,8 @@ export async function detachVolume(
   const { core } = operator;
   const rows = await findRows(core.db, 'volume_attachment', { volume_id: volumeId });
   const row = rows.find((one) => one.id === name || one.export_name === name);
+  // A share's server has the attachment with the ID of the volume.
+  if (name === volumeId) refuseShare(await findRow(core.db, 'volume', volumeId), 'detached');
   if (row === undefined) return await core.engine.detach(volumeId, name, { force });
   if (isExport(row) || row.server_id === null || !(await operator.isServerDisk(volumeId)))
     return await disconnect(core, row, { force });

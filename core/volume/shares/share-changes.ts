@@ -4,7 +4,7 @@ import { parseNetwork } from '#common/input/networks';
 import { isShareName } from '#common/share-plan';
 import { insertRows } from '#core/state';
 import { callerOf } from '../caller.ts';
-import { requestDelete } from '../changes/delete.ts';
+import { refuseDeletion, requestDelete } from '../changes/delete.ts';
 import { beginExtend } from '../changes/extend.ts';
 import type { VolumeCore } from '../core.ts';
 import type { Db, Tx } from '../database.ts';
@@ -143,12 +143,15 @@ export async function changeShare(core: VolumeCore, by: Requester, id: string, t
   await setSnapshots(id);
 }
 
-/** With its snapshots. It can be restored as any volume can. A refusal serves it again. */
+/** With its snapshots. It can be restored as any volume can. A late refusal serves it again. */
 export async function deleteShare(core: VolumeCore, by: Requester, id: string): Promise<void> {
   const { shares, clock, engine } = core;
   const stop = (isStopped: boolean) =>
     core.change(async (transaction) => {
-      await changeTerms(transaction, await getShareRow(transaction, id), { isStopped });
+      const row = await getShareRow(transaction, id);
+      // A deletion that is refused must not disconnect the clients.
+      if (isStopped) await refuseDeletion(core, transaction, row, { cascade: true, force: false });
+      await changeTerms(transaction, row, { isStopped });
     });
   await stop(true);
   try {

@@ -67,7 +67,7 @@ test("no request gives a share's volume another writer or other content", async 
   await ask(201, `POST /volumes/${volume.id}/exports`, { export: {} });
 });
 
-test("the copy of a share's group has no share", async () => {
+test("the copy of a share's group has no share, and a refused deletion stops nothing", async () => {
   const { id } = await create('grouped');
   const ofType = (await ask(202, 'POST /group_types', { group_type: { name: 'any' } }, 'admin'))
     .body;
@@ -79,6 +79,12 @@ test("the copy of a share's group has no share", async () => {
   await ask(202, 'POST /groups/action', { 'create-from-src': { source_group_id: group.id } });
   const { shares } = (await ask(200, 'GET /shares')).body;
   expect(shares.filter(({ name }: { name: string }) => name === 'grouped')).toHaveLength(1);
+
+  const attachment = () => cloud.engine.volumes.get(id)?.attachments.get(id);
+  const before = attachment();
+  expect(before).toBeDefined();
+  expect((await ask(400, `DELETE /shares/${id}`)).text).toContain('while in group');
+  expect(attachment()).toBe(before);
 });
 
 test('a share is closed to NFS by default, and invisible to other projects', async () => {
@@ -98,6 +104,8 @@ test('a refused change changes nothing', async () => {
     [400, { size: 1, networks: [] }],
     [413, { size: 500, networks: [] }],
     [400, { size: 3, networks: ['*'] }],
+    [400, { networks: ['fd00::/112'] }],
+    [400, { networks: ['::ffff:10.0.0.1'] }],
     [400, { size: 3, snapshots: 'often' }],
   ] as const)
     await ask(status, `PUT /shares/${id}`, { share });
