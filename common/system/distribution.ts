@@ -102,8 +102,8 @@ const debian: DistributionFamily = {
     libvirt: ['libvirt-clients', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     mounts: ['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     shares: [
-      ...['samba', 'samba-vfs-modules', 'nfs-ganesha', 'nfs-ganesha-vfs', 'bubblewrap'],
-      ...['e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
+      ...['samba', 'samba-vfs-modules', 'nfs-ganesha', 'nfs-ganesha-vfs', 'rpcbind'],
+      ...['bubblewrap', 'e2fsprogs', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     ],
     csi: ['e2fsprogs', 'libnbd-bin', 'xfsprogs'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],

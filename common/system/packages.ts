@@ -53,6 +53,7 @@ const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
     ? packages.flatMap((name) => {
         if (name === 'samba') return ['smbd', 'nmbd'];
+        if (name === 'rpcbind') return ['rpcbind.socket', 'rpcbind'];
         const services =
           /^(ovn|openvswitch)-|^(tgt|haproxy|prometheus|suricata|strongswan-starter|nfs-ganesha)$/;
         return services.test(name) ? [name] : [];
