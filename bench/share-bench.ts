@@ -46,13 +46,14 @@ export const sharesCommand = (print: (text: string) => void): Command =>
     .action(async (options: Options) => {
       await using opened = new AsyncDisposableStack();
       const root = opened.use(fs.mkdtempDisposableSync(join(options.folder, 'pileus-bench-'))).path;
-      const targets = await startTargets(root, options, opened);
+      const { targets, startNfs } = await startTargets(root, options, opened);
       fs.mkdirSync(join(root, 'small'));
       for (let at = 0; at < options.files; at++)
         fs.writeFileSync(join(root, 'small', `f${at}`), randomBytes(smallBytes));
       fs.writeFileSync(join(root, 'large'), randomBytes(options.mebibytes * 2 ** 20));
       const lines = [];
       for (const [name, units, run] of rowsOf(root, options)) {
+        if (name.startsWith('NFS: write')) await startNfs();
         const rates = targets.map((): number[] => []);
         for (let round = 0; round < options.rounds; round++)
           for (const [at, target] of targets.entries()) {
@@ -70,7 +71,10 @@ export const sharesCommand = (print: (text: string) => void): Command =>
       print(renderTable(['median', 'share', 'local disk', 'ratio'], lines));
     });
 
-/** NFS syncs each file that it writes, and smbclient none. Reads come from the server's cache. */
+/**
+ * NFS syncs each file that it writes, and smbclient none. Reads come from the server's cache. NFS is
+ * off during the rows of SMB. Only the share syncs the directory of a file that NFS creates.
+ */
 function rowsOf(cwd: string, { files, mebibytes }: Options) {
   type Run = (target: Target, round: number) => unknown;
   const smb =
@@ -116,7 +120,7 @@ async function startTargets(root: string, options: Options, opened: AsyncDisposa
   opened.defer(() => cloud.down());
   const { access_key: accessKey, secret_key: secretKey } = (await cloud.up()).s3;
   const size = `${4_096 + 2 * mebibytes}MiB`;
-  await cloud.command('share', 'create', 'bench', '--size', size, '--nfs', host);
+  await cloud.command('share', 'create', 'bench', '--size', size);
 
   const served = join(root, 'served');
   for (const name of ['files', 'nfs'])
@@ -128,7 +132,7 @@ async function startTargets(root: string, options: Options, opened: AsyncDisposa
     new NfsServer('local', join(root, 'nfs'), parts),
   ];
   for (const server of [smb, nfs]) opened.defer(() => server.stop());
-  const share = { id: 'local', name: 'bench', projectId: 'p', smb: true, networks: [host] };
+  const share = { id: 'local', name: 'bench', projectId: 'p', smb: true, networks: [] };
   const logins = [{ accessKey, secretKey, projectId: 'p', mayWrite: true }];
   await smb.ensure({
     shares: [share],
@@ -137,8 +141,13 @@ async function startTargets(root: string, options: Options, opened: AsyncDisposa
     address: { host, port: ofLocal.smbPort },
   });
   const folder = join(served, 'local');
-  await nfs.ensure({ ...share, folder, snapshots: [], address: { host, port: ofLocal.nfsPort } });
-  return [ofShare, ofLocal].map(
+  const startNfs = async () => {
+    const address = { host, port: ofLocal.nfsPort };
+    await nfs.ensure({ ...share, networks: [host], folder, snapshots: [], address });
+    await cloud.command('share', 'set', 'bench', '--nfs', host);
+  };
+  const targets = [ofShare, ofLocal].map(
     (ports): Target => ({ ...ports, login: `${accessKey}%${secretKey}` }),
   );
+  return { targets, startNfs };
 }

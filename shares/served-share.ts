@@ -1,7 +1,7 @@
 /**
  * One share on the serving machine. Each has a job of its own, so that a volume that waits for the
  * cloud delays no other. A step:
- *   1. Takes the volume, unless the device still has its hold.
+ *   1. Takes the volume, unless the device still has its hold and the mount is usable.
  *   2. Mounts it, grows its file system, and runs its NFS server.
  *   3. Mounts one further snapshot.
  */
@@ -117,20 +117,27 @@ export class ServedShare {
   private async step(): Promise<boolean> {
     if (this.wanted === undefined) return false;
     const { share, address } = this.wanted;
-    if (!this.mount.isAttached) await this.take();
+    const hasNfs = share.networks.length > 0;
+    const { isAttached, hasFailed } = this.mount;
+    if (hasFailed)
+      this.parts.log.warn(
+        { share: share.name },
+        "a share's file system has failed, and is checked",
+      );
+    if (!isAttached || hasFailed || this.mount.isUnfit(hasNfs)) await this.take();
     if (!this.isMounted) {
       for (const path of [this.folder, join(this.folder, 'snapshots')]) {
         fs.mkdirSync(path, { recursive: true });
         fs.chmodSync(path, 0o755);
       }
-      await this.mount.mount();
+      await this.mount.mount(hasNfs);
       this.isMounted = true;
       this.changed();
     }
     const to = `${share.sizeGib} ${share.revision}`;
     if (this.growth?.to !== to) this.growth = { to, problem: await this.mount.grow(share.sizeGib) };
     this.nfs ??= new NfsServer(share.name, join(this.state, 'nfs'), this.parts);
-    if (share.networks.length > 0 && (await this.parts.identity.isProjectOpen(share.projectId)))
+    if (hasNfs && (await this.parts.identity.isProjectOpen(share.projectId)))
       await this.nfs.ensure({
         ...share,
         address: { host: address, port: this.parts.settings.nfsPort + share.slot },

@@ -4,24 +4,23 @@
  * blocks, and would wait for itself.
  */
 import * as fs from 'node:fs';
-import { type Clock, Failure, isFailure } from '#common';
+import { basename } from 'node:path';
+import { type Clock, Failure, ifThere, isFailure } from '#common';
 import type { ExportAddress } from '#common/mounts/export-address';
 import { ExportDevice, waiting } from '#common/mounts/export-device';
 import {
   checkFileSystem,
   ensureFileSystem,
   growFileSystem,
+  hasMountOption,
   mountedDevice,
   mountFileSystem,
 } from '#common/mounts/file-system';
 import { runScript, runTool, tryTool } from '#common/system/tools';
 import { ownerId } from './smb-config.ts';
 
-/**
- * NFS promises that a changed directory is stable when the call returns, and Ganesha does not sync
- * it. The server follows no symbolic link. The volume's unwritten inode tables read as zeros.
- */
-const options = 'dirsync,nosymfollow,noexec,discard,noinit_itable';
+/** The server follows no symbolic link. The volume's unwritten inode tables read as zeros. */
+const always = 'nosymfollow,noexec,discard,noinit_itable';
 
 /** The root is immutable, so that a forged NFS handle cannot replace a served folder. */
 const prepare = `cd "$folder"
@@ -38,6 +37,8 @@ export class ShareMount {
   private readonly device: ExportDevice;
   private readonly folder: string;
   private isFresh = false;
+  /** Those that the check before the mount has left. */
+  private oldErrors = 0;
 
   constructor({ state, folder }: Record<'state' | 'folder', string>, clock: Clock) {
     this.device = new ExportDevice(state, clock);
@@ -47,6 +48,23 @@ export class ShareMount {
   /** Whether the device still has its hold. An earlier process may have attached it. */
   get isAttached(): boolean {
     return this.device.path !== undefined && !this.device.isDead;
+  }
+
+  /** Whether the file system has had an error, after which it is read-only until it is checked. */
+  get hasFailed(): boolean {
+    return this.errors > this.oldErrors;
+  }
+
+  /** Whether it is mounted with the wrong `dirsync`, which a remount cannot change. */
+  isUnfit(hasNfs: boolean): boolean {
+    const { folder } = this;
+    return mountedDevice(folder) !== undefined && hasMountOption(folder, 'dirsync') !== hasNfs;
+  }
+
+  private get errors(): number {
+    const device = mountedDevice(this.folder);
+    const path = device && `/sys/fs/ext4/${basename(device)}/errors_count`;
+    return Number((path && ifThere(() => fs.readFileSync(path, 'utf8'))) ?? 0);
   }
 
   get whyWaiting(): string | undefined {
@@ -59,7 +77,7 @@ export class ShareMount {
   }
 
   /** Idempotent. It formats only a volume that was never written. */
-  async mount(): Promise<void> {
+  async mount(hasNfs: boolean): Promise<void> {
     const { device, folder } = this;
     if (mountedDevice(folder) === undefined) {
       const { type } = await ensureFileSystem(device);
@@ -70,7 +88,10 @@ export class ShareMount {
         throw new Failure('corrupt', 'no-file-system', message);
       }
       fs.mkdirSync(folder, { recursive: true });
+      // NFS promises that a changed directory is stable, and Ganesha does not sync it.
+      const options = hasNfs ? `${always},dirsync` : always;
       await mountFileSystem(device, folder, { type: 'ext4', readOnly: false, options });
+      this.oldErrors = this.errors;
     }
     await runScript(prepare, { ...waiting, env: { folder } });
   }

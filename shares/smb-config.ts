@@ -86,7 +86,10 @@ nt acl support = no
 ${shares.map(renderShare).join('')}`;
 }
 
-/** NFS cannot recall what an SMB client caches. */
+/**
+ * NFS cannot recall what an SMB client caches. Linux sends no sync of a directory, so `syncops`
+ * syncs each rename, deletion and new folder. A new file is stable once it is synced itself.
+ */
 const renderShare = ({ id, name, projectId, networks }: SmbShare): string => `
 [${name}]
 path = /shares/${id}/volume/files
@@ -96,7 +99,8 @@ force group = _files
 read only = yes
 write list = +${groupOf(projectId, true)}
 oplocks = ${networks.length === 0 ? 'yes' : 'no'}
-vfs objects = shadow_copy2
+vfs objects = shadow_copy2 syncops
+syncops:onclose = no
 shadow:mountpoint = /shares/${id}/volume
 shadow:snapdir = /shares/${id}/snapshots
 shadow:sort = desc

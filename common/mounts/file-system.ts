@@ -86,6 +86,9 @@ export async function mountFileSystem(device: ExportDevice, folder: string, term
 
 export const mountedDevice = (folder: string): string | undefined => mountOn(folder)?.device;
 
+export const hasMountOption = (folder: string, option: string): boolean =>
+  mountOn(folder)?.options?.split(',').includes(option) === true;
+
 /** The kernel mounts these types read-only, whatever the options say. */
 export const hasReadOnlyType = (folder: string): boolean =>
   ['squashfs', 'erofs', 'iso9660', 'cramfs', 'romfs'].includes(mountOn(folder)?.type ?? '');
@@ -135,7 +138,7 @@ function mountOn(folder: string) {
   );
   const lines = fs.readFileSync('/proc/self/mounts', 'utf8').split('\n');
   const words = lines.map((line) => line.split(' ')).findLast((one) => one[1] === escaped);
-  return words && { device: words[0], type: words[2] };
+  return words && { device: words[0], type: words[2], options: words[3] };
 }
 
 /** Invariant: only the server's block status allows formatting, and never a failed probe. */

@@ -4,7 +4,7 @@
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { until } from '#common/testing/until';
@@ -115,8 +115,35 @@ test('a snapshot has unsynced changes, and is read-only in both protocols', asyn
 test('NFS admits only the listed networks', async () => {
   await json('share set docs --nfs 192.0.2.0/24');
   expect((await nfs('nfs-ls', docs.nfs.port, 'docs')).stdout).not.toMatch(/ a$/m);
-  await json('share set docs --nfs 0.0.0.0/0');
+  await json('share set docs --nfs ::1,fd00::/64,0.0.0.0/0');
   expect((await nfs('nfs-ls', docs.nfs.port, 'docs')).stdout).toMatch(/ a$/m);
+});
+
+test('only NFS makes each new file wait, and a failed file system is repaired', async () => {
+  const { id } = await json('share show team');
+  const mounted = () => mounts(`${id}/volume ext4`)[0] ?? '';
+  const device = () => basename(mounted().split(' ')[0] ?? '');
+  const flushesOf = async (commands: string) => {
+    const count = () =>
+      Number(fs.readFileSync(`/sys/block/${device()}/stat`, 'utf8').trim().split(/ +/)[15]);
+    const before = count();
+    const all = Array.from({ length: 20 }, (_, at) => commands.replaceAll('#', `${at}`));
+    expect(await smb(logins.admin, all.join(';'), 'team')).not.toContain('NT_STATUS');
+    return count() - before;
+  };
+  expect(mounted()).toContain('dirsync');
+  await json('share set team --nfs none');
+  expect(await flushesOf('put old f#')).toBeLessThan(20);
+  for (const commands of ['rename f# g#', 'del g#'])
+    expect(await flushesOf(commands), commands).toBeGreaterThanOrEqual(20);
+  await smb(logins.admin, 'put old unsynced', 'team');
+  await json('share set team --nfs 127.0.0.1');
+  expect(mounted()).toContain('dirsync');
+  expect(await smb(logins.admin, 'get unsynced -', 'team')).toContain('old text');
+
+  fs.writeFileSync(`/sys/fs/ext4/${device()}/trigger_fs_error`, 'test');
+  await sees(() => smb(logins.admin, 'put new repaired', 'team'), 'putting file');
+  await expect(cloud.pileus(['volume', 'detach', id, id])).rejects.toThrow('holds the share');
 });
 
 test('an open session ends with its key, user or role, and others stay', async () => {
