@@ -1,7 +1,10 @@
 /// <reference lib="esnext.disposable" />
 
 export interface StartOptions {
-  /** A data folder, which is kept. By default a temporary folder is removed at the stop. */
+  /**
+   * A data folder, which is kept. By default a temporary folder is removed at the stop. A cloud
+   * that already runs in the folder is used as it is, and is not stopped.
+   */
   readonly data?: string;
   /** The first of 20 ports. S3 has the second. By default free ports are chosen. */
   readonly portBase?: number;
