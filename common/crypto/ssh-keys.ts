@@ -20,12 +20,13 @@ export async function parseSshKey(text: string) {
 /** `key` is the public key in SSH's wire format. */
 export const digestOfSshKey = (key: Uint8Array): string => hash('sha256', key, 'base64url');
 
-/** Anybody may know a public key, so one user's copy of it must not affect another's login. */
-export const accessKeyOfSshKey = (digest: string, userName: string): string =>
-  `ssh-${digest}.${hash('sha256', userName, 'base64url').slice(0, 22)}`;
+/** Anybody may register a known public key, and only an ID denotes one user in the whole cloud. */
+export const accessKeyOfSshKey = (digest: string, userId: string): string =>
+  `ssh-${digest}.${userId}`;
 
-export const isSshKey = (accessKey: string): boolean =>
-  /^ssh-[\w-]{43}\.[\w-]{22}$/.test(accessKey);
+export const loginOf = (accessKey: string): string => accessKey.slice(48);
+
+export const isSshKey = (accessKey: string): boolean => /^ssh-[\w-]{43}\./.test(accessKey);
 
 /** Whoever could choose such an access key would receive the logins of its user. */
 export const reservedForSsh = 'Access keys of this form are reserved for SSH keys. Choose another.';

@@ -249,9 +249,8 @@ export class OperatorIdentity {
         'The key would have expired. Give a later time',
       );
     const userId = (await this.get('user', user)).id;
-    const holder = await users.get(core.db, userId);
-    const home = project ?? holder.default_project_id;
-    const accessKey = sshKey && accessKeyOfSshKey(sshKey, holder.name);
+    const home = project ?? (await users.get(core.db, userId)).default_project_id;
+    const accessKey = sshKey && accessKeyOfSshKey(sshKey, userId);
     const id = home === null ? '' : (await this.get('project', home)).id;
     const now = { nowUs: core.clock.nowUs() };
     if ((await effectiveRoles(core.facts, userId, { type: 'project', id }, now)).length === 0) {

@@ -50,7 +50,7 @@ export const applicationCredentials = new Collection<ApplicationCredential>(
 
 /** An SSH key is an access key that is named after its fingerprint. */
 export const fingerprintOf = (accessKey: string): string | undefined =>
-  /^ssh-[\w-]{43}\.[\w-]{22}$/.test(accessKey)
+  /^ssh-[\w-]{43}\./.test(accessKey)
     ? `SHA256:${accessKey.slice(4, 47).replaceAll('-', '+').replaceAll('_', '/')}`
     : undefined;
 

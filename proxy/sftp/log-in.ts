@@ -1,4 +1,4 @@
-/** Who logs in: an access key with its secret, or a user with an SSH key. */
+/** Who logs in: an access key with its secret, or a user's ID with an SSH key. */
 import { hash, timingSafeEqual } from 'node:crypto';
 import ssh2, { type AuthContext, type PublicKeyAuthContext } from 'ssh2';
 import { accessKeyOfSshKey, digestOfSshKey } from '#common/crypto/ssh-keys';

@@ -22,13 +22,14 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => cloud?.remove());
 
-const sftp = (input: string, user = 'partner', ...more: string[]) =>
+const sftp = (input: string, user = site.login, ...more: string[]) =>
   run('sftp', [...more, ...sshOptions(site), '-b', '-', `${user}@127.0.0.1`], {
     cwd: site.cwd,
     input,
   });
 
 test('the partner of the guide uploads a file, and sees only one bucket', async () => {
+  expect(site.login).toMatch(/^AIDA/);
   expect(site.printed).toMatch(/^-rw.* 8 .* order\.txt$/m);
   expect(await cloud.pileus(['status'])).toContain(`SFTP       sftp://127.0.0.1:${site.port}`);
   await cloud.pileus(['bucket', 'create', 'private']);
@@ -48,7 +49,11 @@ test.each(sftpClients)('%s copies a tree with awkward names both ways', async (c
 
 test('scp replaces a file by a shorter one', async () => {
   for (const name of ['known_hosts', 'order.txt'])
-    await runOk('scp', [...sshOptions(site), '-s', name, 'partner@127.0.0.1:inbox/file'], site);
+    await runOk(
+      'scp',
+      [...sshOptions(site), '-s', name, `${site.login}@127.0.0.1:inbox/file`],
+      site,
+    );
   await sftp('get inbox/file');
   expect(fs.readFileSync(at('file'), 'utf8')).toBe('order 1\n');
 });
@@ -63,10 +68,13 @@ test('a key that is added in the dashboard logs in until a command suspends it',
   await person.link('Add SSH key').first().click();
   await person.submit({ 'Public key': fs.readFileSync(at('own.pub'), 'utf8') });
   await person.row(fingerprint).waitFor();
-  const logsIn = async () => (await sftp('ls private', 'admin', '-i', 'own')).code === 0;
+  const [, login = ''] =
+    /^Login name: (\w+)$/m.exec(await cloud.pileus(['user', 'ssh-key', 'list', 'admin'])) ?? [];
+  await person.page.getByText(`sftp://${login}@`).waitFor();
+  const logsIn = async () => (await sftp('ls private', login, '-i', 'own')).code === 0;
   expect(await logsIn()).toBe(true);
   const add = (user: string) => cloud.pileus(['user', 'ssh-key', 'add', user, at('own.pub')]);
-  await expect(add('admin')).rejects.toThrow('A user named admin has the key');
+  await expect(add('admin')).rejects.toThrow('admin has the key');
   await add('partner');
   await cloud.pileus(['user', 'ssh-key', 'suspend', 'admin', fingerprint]);
   expect(await cloud.pileus(['user', 'ssh-key', 'list', 'partner'])).not.toContain('suspended');

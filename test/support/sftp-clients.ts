@@ -6,6 +6,7 @@ import { runOk } from './cloud.ts';
 export interface SftpSite {
   readonly port: number;
   readonly cwd: string;
+  readonly login: string;
 }
 
 export const sftpClients = ['sftp', 'scp', 'rclone', 'paramiko'] as const;
@@ -28,11 +29,11 @@ export async function copyBothWays(site: SftpSite, client: (typeof sftpClients)[
     if (client === 'sftp')
       await run(
         'sftp',
-        [...sshOptions(site), '-b', '-', 'partner@127.0.0.1'],
+        [...sshOptions(site), '-b', '-', `${site.login}@127.0.0.1`],
         `${direction} -Rp ${from} ${to}`,
       );
     else if (client === 'scp')
-      await run('scp', [...sshOptions(site), '-rps', ...at('partner@127.0.0.1:')]);
+      await run('scp', [...sshOptions(site), '-rps', ...at(`${site.login}@127.0.0.1:`)]);
     else if (client === 'rclone')
       await run('rclone', [
         ...['copy', '--config', '/dev/null', '--retries', '1', '--create-empty-src-dirs'],
@@ -43,7 +44,7 @@ export async function copyBothWays(site: SftpSite, client: (typeof sftpClients)[
     else
       await run('/usr/bin/python3', [
         join(import.meta.dirname, 'sftp-copy.py'),
-        ...[port, 'partner', 'partner-key', 'known_hosts', direction, from, to],
+        ...[port, site.login, 'partner-key', 'known_hosts', direction, from, to],
       ]);
   }
 }

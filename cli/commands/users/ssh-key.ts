@@ -1,7 +1,7 @@
 /** `pileus user ssh-key …`: the SSH keys with which a user logs in to SFTP. */
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { fingerprintOf, isSshKey, parseSshKey } from '#common/crypto/ssh-keys';
+import { fingerprintOf, isSshKey, loginOf, parseSshKey } from '#common/crypto/ssh-keys';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
@@ -24,13 +24,20 @@ async function add(name: string, path: string, options: CreateOptions): Promise<
   ).catch((error: unknown) => {
     if (!isFailure(error) || !['duplicate', 'iam-entity-already-exists'].includes(error.code))
       throw error;
-    const message = `A user named ${name} has the key in ${path} already. Create another with \`ssh-keygen -t ed25519\``;
+    const message = `${name} has the key in ${path} already. Create another with \`ssh-keygen -t ed25519\``;
     throw new Failure('conflict', 'key-exists', message);
   });
-  print(options.json === true ? withFingerprint(added) : renderKeys([added], 'fingerprint'));
+  print(options.json === true ? withFingerprint(added) : render([added]));
 }
 
-const withFingerprint = (key: UserKey) => ({ fingerprint: fingerprintOf(key.access_key), ...key });
+const withFingerprint = (key: UserKey) => ({
+  fingerprint: fingerprintOf(key.access_key),
+  login: loginOf(key.access_key),
+  ...key,
+});
+
+const render = (keys: readonly UserKey[]) =>
+  renderKeys(keys, 'fingerprint') + (keys[0] ? `\nLogin name: ${loginOf(keys[0].access_key)}` : '');
 
 const listKeys = async (name: string, options: OutputOptions) =>
   (await call(folderOf(options), 'user-key-list', { name })).filter((key) =>
@@ -39,20 +46,19 @@ const listKeys = async (name: string, options: OutputOptions) =>
 
 type Change = (key: string, options: OutputOptions, name: string) => Promise<void>;
 
-/** A user that was renamed may have the key under both names. */
 const changing = (verb: string, about: string, change: Change): Command =>
   ofUser(verb, about)
     .argument('<fingerprint>', 'SHA256:…')
     .action(async (name: string, fingerprint: string, options: OutputOptions) => {
       const all = (await listKeys(name, options)).map((key) => key.access_key);
-      const keys = all.filter((key) => fingerprintOf(key) === fingerprint);
+      const key = all.find((one) => fingerprintOf(one) === fingerprint);
       const message = `${name} has no SSH key ${fingerprint}. See \`pileus user ssh-key list ${name}\``;
-      if (keys.length === 0) throw new Failure('missing', 'bad-arguments', message);
-      for (const key of keys) await change(key, options, name);
+      if (key === undefined) throw new Failure('missing', 'bad-arguments', message);
+      await change(key, options, name);
     });
 
 export function sshKeyCommand(): Command {
-  const adding = ofUser('add', "let a public key log in under the user's name, with its rights")
+  const adding = ofUser('add', 'let a public key log in as the user, and print the login name')
     .argument('<file>', 'such as id_ed25519.pub; - for standard input')
     .option('--project <project>', "the project that it opens (default: the user's own)")
     .option('--name <name>', "a name to recognize it by (default: the key's comment)")
@@ -61,7 +67,7 @@ export function sshKeyCommand(): Command {
   const list = ofUser('list', "list a user's SSH keys").action(
     async (name: string, options: OutputOptions) => {
       const keys = await listKeys(name, options);
-      print(options.json === true ? keys.map(withFingerprint) : renderKeys(keys, 'fingerprint'));
+      print(options.json === true ? keys.map(withFingerprint) : render(keys));
     },
   );
   const remove = changing(

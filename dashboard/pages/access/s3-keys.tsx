@@ -29,9 +29,7 @@ export function SshKeys() {
   const { sftp = '', user } = currentSession.value ?? {};
   return (
     <>
-      <CodeBlock
-        text={`sftp ${sftp.replace('//', `//${encodeURIComponent(user?.name ?? '')}@`)}`}
-      />
+      <CodeBlock text={`sftp ${sftp.replace('//', `//${user?.id}@`)}`} />
       <S3Keys areSsh />
     </>
   );

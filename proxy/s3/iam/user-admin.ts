@@ -237,7 +237,7 @@ async function createKey(accounts: Accounts, { path, terms, sshKey, clock, recor
   if (keys.length >= keysMax)
     throw new Failure('conflict', 'too-many-keys', `${name} has ${keysMax} keys. Delete one first`);
   if (sshKey !== undefined) {
-    const accessKey = accessKeyOfSshKey(sshKey, name);
+    const accessKey = accessKeyOfSshKey(sshKey, user.id);
     await checkKeyIsFree(accounts, accessKey, undefined);
     const [secret, state] = [accounts.newSecret(), { ...terms, active: true }];
     const chosen = { account, user, accessKey, secret, createdMs, grounds: {}, isSsh: true };

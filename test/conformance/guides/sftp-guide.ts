@@ -9,5 +9,6 @@ export async function followSftpGuide(cloud: TestCloud) {
   fs.symlinkSync(launcher, join(cwd, 'pileus'));
   const script = scriptOf('user/sftp.md').replaceAll('8098', String(port));
   const env = { HOME: cwd, PILEUS_DATA: cloud.data };
-  return { cwd, port, printed: await runOk('bash', ['-ec', script], { cwd, env }) };
+  const printed = await runOk('bash', ['-ec', `${script}\necho "login=$login"`], { cwd, env });
+  return { cwd, port, printed, login: /^login=(.*)$/m.exec(printed)?.[1] ?? '' };
 }

@@ -97,7 +97,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         await projects.get(db, projectId);
         const malformed = 'expires_at must be a time in ISO 8601, such as 2030-01-31T12:00:00Z.';
         const ssh = await readSshKey(request.body.ssh_public_key);
-        const accessKey = ssh && accessKeyOfSshKey(ssh.digest, user.name);
+        const accessKey = ssh && accessKeyOfSshKey(ssh.digest, user.id);
         const pair = { ...newKeyPair(core.random), ...(accessKey && { accessKey }) };
         if (ssh !== undefined) await refuseIamKey(core, pair);
         const options = {

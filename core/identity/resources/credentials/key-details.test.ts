@@ -50,8 +50,10 @@ test('an SSH key is its user’s alone, and nobody sees or chooses its secret or
     });
   };
   const [added, other] = [await add('ann'), await add('bob')];
-  for (const { body } of [added, other])
-    expect(body).toMatchObject({ credential: { secret: null } });
+  for (const reply of [added, other]) {
+    const access = expect.stringMatching(`\\.${textAt(reply, 'credential.user_id')}$`);
+    expect(reply.body).toMatchObject({ credential: { secret: null, access } });
+  }
   const send = (method: 'POST' | 'PATCH', id: string, credential: object) =>
     call(cloud, method, `/v3/credentials${id && `/${id}`}`, { token, body: { credential } });
   const blob = JSON.stringify({ access: textAt(added, 'credential.access'), secret: 'chosen' });
