@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import type { S3Address } from '../s3/request/address.ts';
 import { parseStoredXml, type XmlNode } from '../s3/xml/parse.ts';
 import type { Attributes, Entry } from './packets.ts';
-import { exists, noSuchFile, Refusal, refusalOf, unless } from './refusal.ts';
+import { exists, noSuchFile, notAFile, Refusal, refusalOf, unless } from './refusal.ts';
 import type { Call, S3Requests } from './s3-requests.ts';
 
 const pageBytesMax = 2 * 1024 ** 2;
@@ -105,10 +105,12 @@ export async function stat(s3: S3Requests, path: S3Address): Promise<Attributes>
   // A key that is confined to the folder may not ask for a file of that name.
   const file = await statFile(s3, path).catch(unless('denied'));
   if (file !== undefined) return file;
-  const { entries } = await listKeys(s3, path.bucket, { prefix: prefixOf(path), 'max-keys': '1' });
-  if (entries.length === 0) throw noSuchFile();
+  if (!(await isPrefix(s3, path))) throw noSuchFile();
   return folderAt(s3);
 }
+
+export const isPrefix = async (s3: S3Requests, path: S3Address): Promise<boolean> =>
+  (await listKeys(s3, path.bucket, { prefix: prefixOf(path), 'max-keys': '1' })).entries.length > 0;
 
 async function statBucket(s3: S3Requests, path: S3Address): Promise<Attributes> {
   try {
@@ -142,7 +144,6 @@ export async function removeFolder(s3: S3Requests, path: S3Address): Promise<voi
 
 export async function removeFile(s3: S3Requests, path: S3Address): Promise<void> {
   const found = await stat(s3, path).catch(unless('denied'));
-  if (path.key === '' || (found && found.size === undefined))
-    throw new Refusal('failure', 'The path is a folder, and not a file');
+  if (path.key === '' || (found && found.size === undefined)) throw notAFile();
   await s3.send({ operation: 'DeleteObject', ...path });
 }

@@ -33,6 +33,8 @@ export const unless =
   };
 
 export const noSuchFile = (): Refusal => new Refusal('missing', 'No such file or folder');
+export const notAFile = (): Refusal =>
+  new Refusal('failure', 'The path is a folder, and not a file');
 export const exists = (): Refusal => new Refusal('failure', 'A file or folder has this name');
 
 export const notInPlace = (): Refusal =>

@@ -5,12 +5,14 @@ import { loadAccountState } from '../access/account-state.ts';
 import { s3Principal } from '../s3/access/s3-principal.ts';
 import { emptyReply } from '../s3/reply/reply.ts';
 import type { S3Address } from '../s3/request/address.ts';
+import { authorizeCopy } from '../s3/tasks/authorize-copy.ts';
 import { relocateItem } from '../s3/tasks/relocate-item.ts';
-import { checkSelection } from '../s3/tasks/selection.ts';
-import { findInfo, reasons } from '../s3/tasks/task-page.ts';
+import { checkSelection, targetKey } from '../s3/tasks/selection.ts';
+import { findInfo, reasons, type TaskPage } from '../s3/tasks/task-page.ts';
 import { Acting, type Send } from '../s3/tasks/task-requests.ts';
+import { claim, isBegun, release, taken } from './claim.ts';
 import { listKeys, prefixOf, stat } from './folders.ts';
-import { exists, Refusal, unless } from './refusal.ts';
+import { exists, Refusal, refusalOf, unless } from './refusal.ts';
 import type { Call, S3Requests } from './s3-requests.ts';
 
 interface Renaming {
@@ -28,7 +30,7 @@ export async function rename(s3: S3Requests, { from, to, mayReplace }: Renaming)
   const isFolder = (await stat(s3, from)).size === undefined;
   if (from.bucket === to.bucket && from.key === to.key) return;
   const present = await stat(s3, to).catch(unless('missing', 'denied'));
-  if (present && (isFolder || !mayReplace || present.size === undefined)) throw exists();
+  if (present && isFolder !== (present.size === undefined)) throw exists();
   const { objects, clock } = s3.parts;
   const { account } = await s3.findCaller();
   const source = await objects.containers.resolve(from.bucket, account);
@@ -49,15 +51,36 @@ export async function rename(s3: S3Requests, { from, to, mayReplace }: Renaming)
   const replaces = mayReplace && !isFolder && !!(await findInfo(s3.parts, destination, to.key));
   const { clone } = objects.tasks;
   const page = { task, source, destination, objects, replaces, clone, send: senderOf(s3) };
-  await inParallel(
-    isFolder ? await keysIn(s3, from) : [from.key],
-    movesInFlightMax,
-    async (key) => {
-      const outcome = await relocateItem(page, { key });
-      if (outcome === 'done') return;
-      throw new Refusal('failure', reasons[outcome === 'uncounted' ? 'SourceChanged' : outcome]);
-    },
+  const others = isFolder ? await keysIn(s3, from) : [from.key];
+  // The last object holds the claim, and moves last.
+  const last = others.pop() ?? keys.from;
+  if (present && !(mayReplace && !isFolder) && !(await isBegun(page, last))) throw exists();
+  const info = await findInfo(page, source, last);
+  if (info === undefined) throw taken();
+  await page.send(
+    { operation: 'HeadObject', container: destination, key: targetKey(task, last) },
+    async (acting) => authorizeCopy(page, info, acting),
   );
+  const { modifiedUs: asOfUs } = await claim(page, last, clock);
+  try {
+    await inParallel(others, movesInFlightMax, (key) => move(page, key));
+    if (!(await move({ ...page, task: { ...task, asOfUs } }, last))) throw taken();
+  } catch (error) {
+    await release(page, last, clock);
+    if (!isFolder) throw error;
+    const { status, message } = refusalOf(error);
+    throw new Refusal(
+      status,
+      `The folder may be renamed in part. Correct this, and repeat the rename: ${message}`,
+    );
+  }
+}
+
+/** False if another request has removed the source. */
+async function move(page: TaskPage, key: string): Promise<boolean> {
+  const outcome = await relocateItem(page, { key });
+  if (outcome === 'done' || outcome === 'gone') return outcome === 'done';
+  throw new Refusal('failure', reasons[outcome === 'uncounted' ? 'SourceChanged' : outcome]);
 }
 
 /** The client waits for the rename, so a folder may have one page of keys. */

@@ -118,6 +118,7 @@ test('reordered writes appear whole at the close, and reads may come in any orde
   const logged = (await requests.find()).filter(({ api }) => api === 'sftp');
   expect(logged).toMatchObject([
     { action: 'Login', key: blueKey.accessKey },
+    { action: 'ListObjectsV2' },
     { action: 'PutObject', object: 'file', status: 200 },
     { action: 'GetObject', status: 200 },
   ]);
@@ -163,6 +164,7 @@ test('folders are made, listed, renamed and removed', async () => {
   const { ask, names, put } = await logIn();
   for (const path of ['/new', '/box/a +%', '/box/a +%/empty']) await ask('mkdir', path);
   await expect(ask('mkdir', '/box/a +%')).rejects.toThrow(status('failure'));
+  await expect(put('/box/a +%', 'x')).rejects.toThrow('is a folder');
   await put('/box/a +%/<ü>\n.part', 'text');
   await ask('setstat', '/box/a +%/<ü>\n.part', { mode: 0o600, atime: 1, mtime: 1 });
   await ask('rename', '/box/a +%/<ü>\n.part', '/box/a +%/<ü>\n');
@@ -201,6 +203,45 @@ test('only posix-rename replaces a file, and not where a policy forbids overwrit
   ).toBeUndefined();
   await expect(ask('ext_openssh_rename', '/box/c', '/box/b')).rejects.toThrow(status('denied'));
   expect([await names('/box'), (await s3('GET', '/box/b')).text]).toEqual([['b', 'c'], 'a']);
+});
+
+test.each([
+  ['rename', 'a', 'b'],
+  ['rename', 'a', 'a'],
+  ['ext_openssh_rename', 'a', 'old'],
+] as const)('of two clients that %s a file to %s and %s, one succeeds', async (how, ...targets) => {
+  const clients = await Promise.all([logIn(), logIn()]);
+  const [{ put, names }] = clients;
+  for (const name of ['job', 'old']) await put(`/box/${name}`, name);
+  // Both clients have found the file before either changes anything.
+  const { objects } = world.objects;
+  const [update, both] = [objects.update.bind(objects), Promise.withResolvers<void>()];
+  const spy = vi.spyOn(objects, 'update').mockImplementation(async (...args) => {
+    if (spy.mock.calls.length === 2) both.resolve();
+    return await both.promise.then(() => update(...args));
+  });
+  const results = await Promise.allSettled(
+    clients.map(({ ask }, at) => ask(how, '/box/job', `/box/${targets[at]}`)),
+  );
+  const winners = targets.filter((_, at) => results[at]?.status === 'fulfilled');
+  expect(winners).toHaveLength(1);
+  expect(await names('/box')).toEqual([...new Set([...winners, 'old'])]);
+  expect((await s3('GET', '/box/old')).text).toBe(winners[0] === 'old' ? 'job' : 'old');
+  await clients[0].ask('rename', `/box/${winners[0]}`, '/box/done');
+});
+
+test('a folder rename that failed halfway can be repeated, but merges no other folder', async () => {
+  const { ask, put, names } = await logIn();
+  for (const name of ['from/a', 'from/b', 'from/c', 'other/d']) await put(`/box/${name}`, name);
+  const rule = { Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject' };
+  await s3('PUT', '/box?policy', { body: policyOf({ ...rule, Resource: 'arn:aws:s3:::box/*/b' }) });
+  await expect(ask('rename', '/box/from', '/box/to')).rejects.toThrow('repeat the rename');
+  expect(await names('/box/to')).toEqual(['a']);
+  await s3('DELETE', '/box?policy');
+  await expect(ask('rename', '/box/from', '/box/other')).rejects.toThrow('has this name');
+  await ask('rename', '/box/from', '/box/to');
+  expect(await names('/box')).toEqual(['other', 'to']);
+  expect(await names('/box/to')).toEqual(['a', 'b', 'c']);
 });
 
 test('roles, projects, policies and quotas apply as in S3', async () => {

@@ -11,10 +11,10 @@ import type { BodyPace } from '../admission/ticket.ts';
 import { guessContentType } from '../content-types.ts';
 import type { S3Address } from '../s3/request/address.ts';
 import { SubRequestBody } from '../sub-request-body.ts';
-import { statFile } from './folders.ts';
+import { isPrefix, statFile } from './folders.ts';
 import { Grant } from './grant.ts';
 import { type Attributes, openFlags } from './packets.ts';
-import { exists, noSuchFile, notInPlace, Refusal, refusalOf } from './refusal.ts';
+import { exists, noSuchFile, notAFile, notInPlace, Refusal, refusalOf, unless } from './refusal.ts';
 import type { S3Requests } from './s3-requests.ts';
 
 export interface UploadParts {
@@ -119,8 +119,12 @@ export class Upload {
     const { read, append, create, truncate, exclusive } = openFlags;
     if (this.path.key === '')
       throw new Refusal('denied', 'The root has only buckets. Put the file into one of them');
+    const { s3 } = this.parts;
+    // A key that may not list the folder may still upload.
+    const isFolder = await isPrefix(s3, this.path).catch(unless('denied'));
+    if (isFolder && !(await statFile(s3, this.path))) throw notAFile();
     if ((flags & (create | truncate | exclusive)) === (create | truncate)) return false;
-    const found = await statFile(this.parts.s3, this.path).catch((error: unknown) => {
+    const found = await statFile(s3, this.path).catch((error: unknown) => {
       if (refusalOf(error).status !== 'denied') throw error;
       return 'hidden' as const;
     });

@@ -6,7 +6,8 @@ import { mutableFields, type TaskPage } from './task-page.ts';
 
 export const markField = 'task-copy';
 
-const digest = (value: unknown) => hash('sha256', JSON.stringify(value), 'base64url').slice(0, 16);
+export const digest = (value: unknown): string =>
+  hash('sha256', JSON.stringify(value), 'base64url').slice(0, 16);
 const runOf = ({ task }: TaskPage) => task.startedUs.toString(36);
 const tagsDigest = ({ system }: ObjectInfo) => digest([system[tagsField]]);
 

@@ -108,10 +108,9 @@ function unlessMissing(error: unknown): undefined {
   if (!isFailure(error, 'missing')) throw error;
 }
 
-async function outcomeOf(deletion: Promise<unknown>): Promise<Outcome> {
+async function outcomeOf(deletion: Promise<{ readonly existed: boolean }>): Promise<Outcome> {
   try {
-    await deletion;
-    return 'done';
+    return (await deletion).existed ? 'done' : 'gone';
   } catch (error) {
     if (isFailure(error) && error.code === 'condition-failed') return 'SourceChanged';
     throw error;

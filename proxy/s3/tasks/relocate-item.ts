@@ -35,7 +35,7 @@ export async function relocateItem(page: TaskPage, item: TaskItem, attempt = 1):
       { operation: 'HeadObject', container: source, key: item.key },
       async (acting) => {
         acting.need('s3:GetObject', source, { key: item.key });
-        return 'done' as const;
+        return 'gone' as const;
       },
     );
   if (isOwnCopy(page, info)) return 'uncounted';
@@ -48,20 +48,19 @@ export async function relocateItem(page: TaskPage, item: TaskItem, attempt = 1):
   };
   const isMove = task.action === 'move';
   const outcome = await ensureCopy(isMove && isBegun ? granted : page, item, info, found);
-  if (outcome === 'gone') return 'done';
   if (!isMove || outcome !== 'done') return outcome;
   const deletion = await deleteCurrent(granted, source, info, strictConditionsFor(info));
-  const isFinal = deletion === 'done' || attempt === attemptsMax;
+  const isFinal = deletion !== 'SourceChanged' || attempt === attemptsMax;
   return isFinal ? deletion : await relocateItem(page, item, attempt + 1);
 }
 
-/** `found` is the object that has the new key. `gone`: the source was deleted meanwhile. */
+/** `found` is the object that has the new key. */
 async function ensureCopy(
   page: TaskPage,
   item: TaskItem,
   info: ObjectInfo,
   found: ObjectInfo | undefined,
-): Promise<Outcome | 'gone'> {
+): Promise<Outcome> {
   const { task, source, destination, send } = page;
   const key = targetKey(task, item.key);
   // The marker of a folder whose objects go to the top of the bucket needs no successor.
@@ -82,7 +81,7 @@ async function ensureCopy(
     );
     return 'done';
   });
-  return await copying.catch(async (error: unknown): Promise<Outcome | 'gone'> => {
+  return await copying.catch(async (error: unknown): Promise<Outcome> => {
     if (!isFailure(error)) throw error;
     if (error.code === 'condition-failed') {
       // Another member may be at the same page.

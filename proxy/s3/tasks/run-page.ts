@@ -106,7 +106,7 @@ async function workOff(
     if (errors.length > 0 || isLate || visit.isOver()) return;
     try {
       const outcome = await act(page, item);
-      if (outcome === 'done') done += 1;
+      if (outcome === 'done' || outcome === 'gone') done += 1;
       else if (outcome !== 'uncounted') problems.push(problemOf(item.key, outcome));
     } catch (error) {
       if (isPassing(error)) return void errors.push(error);

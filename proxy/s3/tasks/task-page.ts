@@ -22,8 +22,11 @@ export interface TaskPage extends Pick<TaskVisit, 'clone'> {
   readonly replaces?: boolean;
 }
 
-/** `uncounted` is the task's own copy among its sources, or what a stopping task passes over. */
-export type Outcome = 'done' | 'uncounted' | keyof typeof reasons;
+/**
+ * `gone`: another request has removed the object. `uncounted` is the task's own copy among its
+ * sources, or what a stopping task passes over.
+ */
+export type Outcome = 'done' | 'gone' | 'uncounted' | keyof typeof reasons;
 
 /** Why an object is left where it is. Other causes have the code of S3's error. */
 export const reasons = {
