@@ -164,7 +164,7 @@ test('folders are made, listed, renamed and removed', async () => {
   const { ask, names, put } = await logIn();
   for (const path of ['/new', '/box/a +%', '/box/a +%/empty']) await ask('mkdir', path);
   await expect(ask('mkdir', '/box/a +%')).rejects.toThrow(status('failure'));
-  await expect(put('/box/a +%', 'x')).rejects.toThrow('is a folder');
+  await expect(put('/box/a +%', 'x')).rejects.toThrow(status('failure'));
   await put('/box/a +%/<ü>\n.part', 'text');
   await ask('setstat', '/box/a +%/<ü>\n.part', { mode: 0o600, atime: 1, mtime: 1 });
   await ask('rename', '/box/a +%/<ü>\n.part', '/box/a +%/<ü>\n');
@@ -235,10 +235,10 @@ test('a folder rename that failed halfway can be repeated, but merges no other f
   for (const name of ['from/a', 'from/b', 'from/c', 'other/d']) await put(`/box/${name}`, name);
   const rule = { Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject' };
   await s3('PUT', '/box?policy', { body: policyOf({ ...rule, Resource: 'arn:aws:s3:::box/*/b' }) });
-  await expect(ask('rename', '/box/from', '/box/to')).rejects.toThrow('repeat the rename');
+  await expect(ask('rename', '/box/from', '/box/to')).rejects.toThrow(status('denied'));
   expect(await names('/box/to')).toEqual(['a']);
   await s3('DELETE', '/box?policy');
-  await expect(ask('rename', '/box/from', '/box/other')).rejects.toThrow('has this name');
+  await expect(ask('rename', '/box/from', '/box/other')).rejects.toThrow(status('failure'));
   await ask('rename', '/box/from', '/box/to');
   expect(await names('/box')).toEqual(['other', 'to']);
   expect(await names('/box/to')).toEqual(['a', 'b', 'c']);

@@ -37,7 +37,7 @@ export async function copyBothWays(site: SftpSite, client: (typeof sftpClients)[
     else if (client === 'rclone')
       await run('rclone', [
         ...['copy', '--config', '/dev/null', '--retries', '1', '--create-empty-src-dirs'],
-        ...['--sftp-host', '127.0.0.1', '--sftp-port', port, '--sftp-user', 'partner'],
+        ...['--sftp-host', '127.0.0.1', '--sftp-port', port, '--sftp-user', site.login],
         ...['--sftp-key-file', 'partner-key', '--sftp-known-hosts-file', 'known_hosts'],
         ...at(':sftp:'),
       ]);
