@@ -45,8 +45,6 @@ export interface ShareReport {
 export interface ShareServers {
   /** Replaces the plan. It does not wait until the plan is in force. */
   serve(plan: readonly PlannedShare[]): Promise<readonly ShareReport[]>;
-  /** Writes the cached changes of a share to its volume. */
-  flush(id: string): Promise<void>;
 }
 
 /** A name is written into the daemons' configuration, where these few have a meaning. */

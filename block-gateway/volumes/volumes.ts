@@ -89,6 +89,8 @@ export class VolumesOfGateway implements Volumes {
   readonly threads: VolumeThreads | undefined;
   /** Replaced when this machine becomes a cluster member. */
   router: Router;
+  /** Precedes each snapshot or clone of a volume's present state, for a writer with a cache. */
+  beforeCopy: ((id: string) => Promise<void>) | undefined;
   readonly options: VolumesOptions;
   private readonly engine: Engine;
   private readonly holdings: Holdings;
@@ -165,6 +167,9 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async create(request: CreateVolume): Promise<VolumeInfo> {
+    const { from } = request;
+    if (from && 'volume' in from && (from.snapshot ?? from.atMs) === undefined)
+      await this.beforeCopy?.(from.volume);
     return await this.make(request, (content) => this.creator.create({ ...request, ...content }));
   }
 
@@ -306,11 +311,13 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async snapshot(id: string, request: CreateSnapshot): Promise<SnapshotInfo> {
+    if (request.atMs === undefined) await this.beforeCopy?.(id);
     return await this.snapshots.take(await this.head(id), request);
   }
 
-  snapshotTogether(...[request, options]: Parameters<Volumes['snapshotTogether']>) {
-    return this.snapshots.takeTogether(request, (id) => this.head(id), options);
+  async snapshotTogether(...[request, options]: Parameters<Volumes['snapshotTogether']>) {
+    await Promise.all(request.keys().map((id) => this.beforeCopy?.(id)));
+    return await this.snapshots.takeTogether(request, (id) => this.head(id), options);
   }
 
   async findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined> {

@@ -64,12 +64,7 @@ export interface VolumeCoreOptions extends ServiceParts {
 /** The size is a fraction after `pileus volume extend` to less than a whole GiB. */
 export type OnGrown = (volumeId: string, sizeGib: number) => Promise<void>;
 
-const noServers: ShareAccess = {
-  smbPort: 0,
-  nfsPort: 0,
-  serve: async () => [],
-  flush: async () => {},
-};
+const noServers: ShareAccess = { smbPort: 0, nfsPort: 0, serve: async () => [] };
 
 export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly operations: Operations;

@@ -6,7 +6,7 @@ import { TrafficCounts } from '#proxy/traffic';
 import type { ControlCalls, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { MemberAccess } from './member-access.ts';
 
-type ShareCalls = Pick<DataPlane['shares'], 'serve' | 'flush'>;
+type ShareCalls = Pick<DataPlane['shares'], 'serve'>;
 type DataCalls = Pick<DataPlane, 'takeTraffic'> & Pick<DataPlane['hosts'], 'dismiss'>;
 
 export function controllerData(
@@ -20,10 +20,6 @@ export function controllerData(
   const { mesh, identity } = core;
   mesh.offer<DataCalls>('data', { takeTraffic: data.takeTraffic, dismiss: data.hosts.dismiss });
   mesh.offer<ShareCalls>('shares', data.shares);
-  const onAll = async <Answer>(invoke: (server: ShareCalls) => Promise<Answer>) => {
-    const [own, others] = await Promise.all([invoke(data.shares), mesh.gather('shares', invoke)]);
-    return [own, ...others.values()];
-  };
   return () => ({
     ...data,
     endpoints: access.endpoints(),
@@ -36,8 +32,11 @@ export function controllerData(
       return counts.take();
     },
     shares: {
-      serve: async (plan) => (await onAll((server) => server.serve(plan))).flat(),
-      flush: async (id) => void (await onAll((server) => server.flush(id))),
+      serve: async (plan) => {
+        const serve = (server: ShareCalls) => server.serve(plan);
+        const [own, others] = await Promise.all([serve(data.shares), mesh.gather('shares', serve)]);
+        return [own, ...others.values()].flat();
+      },
     },
     hosts: {
       ...data.hosts,

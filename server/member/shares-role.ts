@@ -5,6 +5,9 @@ import type { RoleMember } from './role-member.ts';
 
 export const sharesRole: MemberRole<RoleMember> = async ({ shares, shared, peers }) => {
   const { name, host } = peers.self;
+  type Cache = Pick<typeof shares, 'flush'>;
+  peers.offer<Cache>('share-cache', { flush: (id) => shares.flush(id) });
+  shares.flushOthers = (id) => peers.gather('share-cache', (peer: Cache) => peer.flush(id));
   shares.memberPlace = async () => {
     if (shared.get(virtualIpKey) === undefined)
       return peers.list()[0]?.name === name ? { host } : undefined;

@@ -233,13 +233,14 @@ test('the CSI driver answers ReadWriteMany with a share', async () => {
   expect(mounts(volumeId)).toEqual([]);
 });
 
-test('a clone of a share is an ordinary volume', async () => {
+test('a clone of a share is an ordinary volume, and has unsynced changes', async () => {
+  await smb(logins.admin, 'put new cloned', 'team');
   await json('volume clone team copy');
   const folder = join(cwd, 'copy');
   // Other tests' mount namespaces must not keep it in use.
-  const script = `./pileus volume mount copy ${folder}; cat copy/files/plan.txt; ./pileus volume unmount ${folder}`;
-  expect(await runOk('unshare', ['--mount', 'sh', '-ec', script], { cwd })).toContain(
-    'First draft',
+  const script = `./pileus volume mount copy ${folder}; cat copy/files/{plan.txt,cloned}; ./pileus volume unmount ${folder}`;
+  expect(await runOk('unshare', ['--mount', 'bash', '-ec', script], { cwd })).toContain(
+    'First draft\nnew text',
   );
 });
 

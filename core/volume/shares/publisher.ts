@@ -5,7 +5,6 @@ import {
   isFailure,
   type Logger,
   startJob,
-  unlessLate,
   type WakeableJob,
   type WorkObservers,
 } from '#common';
@@ -29,7 +28,6 @@ interface PublisherParts {
 
 /** Each is a mount with two small processes. */
 const snapshotsShownMax = 64;
-const flushMs = 20_000;
 
 export class SharePublisher {
   /** The answers to the last plan. */
@@ -66,15 +64,6 @@ export class SharePublisher {
     const next = this.last.then(() => this.send());
     this.last = Promise.allSettled([next]);
     return next;
-  }
-
-  /** Before a snapshot, which is taken in any case: the share's server may be down. */
-  async flush(id: string): Promise<void> {
-    const { clock, log } = this.core;
-    const flushing = this.access.flush(id).catch((err: unknown) => {
-      log.warn({ err, volume: id }, 'the snapshot of a share may lack unsynced changes');
-    });
-    await unlessLate(clock, flushMs, flushing);
   }
 
   async close(): Promise<void> {

@@ -8,7 +8,6 @@ import type { VolumeCore } from '../core.ts';
 import type { Tx } from '../database.ts';
 import { volumeFailure } from '../failures.ts';
 import { findRow } from '../rows.ts';
-import { isShare } from '../shares/share-rules.ts';
 import {
   beginRowOperation,
   finishRowOperation,
@@ -53,8 +52,6 @@ function createWorkflow(core: VolumeCore): Workflow {
         run: async ({ input: wanted, operation }) => {
           const { snapshotId, volumeId, atMs, name = '' } = wanted;
           const all = allOf(wanted);
-          for (const { volumeId: id } of atMs === undefined ? all : [])
-            if (isShare(await findRow(core.db, 'volume', id))) await core.shares.flush(id);
           const when = atMs === undefined ? {} : { atMs };
           if (all.length === 1)
             await core.engine.snapshot(volumeId, { id: snapshotId, name, ...when });

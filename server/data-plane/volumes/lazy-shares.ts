@@ -1,7 +1,7 @@
 /** The share server of this machine. Its code is loaded by the first plan that has a share. */
 import { hash } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
-import { renderAddress } from '#common';
+import { renderAddress, unlessLate } from '#common';
 import type { ShareServers } from '#common/share-plan';
 import type { ClientConnection } from '#membership/members/member-interfaces';
 import { addressOf, isWildcard } from '#membership/ports';
@@ -13,9 +13,12 @@ import type { DataPlaneParts } from '../parts.ts';
 
 type Parts = DataPlaneParts & Objects & { readonly gateway: Gateway };
 
+const flushMs = 20_000;
+
 export class LazyShares {
   /** On a member, its role says whether it serves: at a virtual IP, or at its own address. */
   memberPlace: (() => Promise<Partial<Place> | undefined>) | undefined;
+  flushOthers: ((id: string) => Promise<unknown>) | undefined;
   readonly calls: ShareServers;
   private readonly parts: Parts;
   private readonly context: ServerContext;
@@ -36,8 +39,21 @@ export class LazyShares {
         if (plan.length > 0 && this.isOpen) this.loading ??= this.load();
         return [{ machine, shares: [], ...(await this.loading)?.serve(plan) }];
       },
-      flush: async (id) => this.server?.flush(id),
     };
+    const { volumes } = parts.gateway;
+    // The copy is made in any case, since the share's server may be down.
+    volumes.beforeCopy = async (id) => {
+      if (!(await volumes.attachments.list(id)).some((one) => one.id === id)) return;
+      const flushing = Promise.all([this.flush(id), this.flushOthers?.(id)]);
+      await unlessLate(context.clock, flushMs, flushing);
+    };
+  }
+
+  /** Writes this machine's cached changes of a share to its volume. */
+  async flush(id: string): Promise<void> {
+    await this.server?.flush(id).catch((err: unknown) => {
+      this.context.log.warn({ err, volume: id }, 'the copy of a share may lack unsynced changes');
+    });
   }
 
   /** Call it when NBD listens. It takes over the mounts that a crash has left. */
