@@ -4,7 +4,7 @@
  * blocks, and would wait for itself.
  */
 import * as fs from 'node:fs';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { type Clock, Failure, ifThere, isFailure } from '#common';
 import type { ExportAddress } from '#common/mounts/export-address';
 import { ExportDevice, waiting } from '#common/mounts/export-device';
@@ -79,12 +79,17 @@ export class ShareMount {
   /** Idempotent. It formats only a volume that was never written. */
   async mount(hasNfs: boolean): Promise<void> {
     const { device, folder } = this;
+    // While this file exists, nothing opens the device, which the operator's repair needs.
+    const marker = join(device.folder, 'damaged');
+    const known = ifThere(() => fs.readFileSync(marker, 'utf8'));
+    if (known !== undefined) throw new Failure('corrupt', 'no-file-system', known);
     if (mountedDevice(folder) === undefined) {
       const { type } = await ensureFileSystem(device);
       // The mount of an earlier process may live on, in a mount namespace that has only helpers.
       const damage = this.isFresh ? await checkFileSystem(device, type) : undefined;
       if (damage !== undefined) {
-        const message = `its file system is damaged (${damage}). Repair it with: e2fsck ${device.attached}`;
+        const message = `its file system is damaged (${damage}). Repair it on its server with: e2fsck ${device.attached}; rm ${marker}`;
+        fs.writeFileSync(marker, message);
         throw new Failure('corrupt', 'no-file-system', message);
       }
       fs.mkdirSync(folder, { recursive: true });
