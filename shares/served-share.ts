@@ -124,7 +124,9 @@ export class ServedShare {
         { share: share.name },
         "a share's file system has failed, and is checked",
       );
-    if (!isAttached || hasFailed || this.mount.isUnfit(hasNfs)) await this.take();
+    // A step that finds no change must not read the mount table, which grows with the shares.
+    const isUnfit = this.revision !== share.revision && this.mount.isUnfit(hasNfs);
+    if (!isAttached || hasFailed || isUnfit) await this.take();
     if (!this.isMounted) {
       for (const path of [this.folder, join(this.folder, 'snapshots')]) {
         fs.mkdirSync(path, { recursive: true });

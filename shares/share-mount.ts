@@ -62,7 +62,7 @@ export class ShareMount {
   }
 
   private get errors(): number {
-    const device = mountedDevice(this.folder);
+    const device = this.device.path;
     const path = device && `/sys/fs/ext4/${basename(device)}/errors_count`;
     return Number((path && ifThere(() => fs.readFileSync(path, 'utf8'))) ?? 0);
   }

@@ -47,7 +47,7 @@ export class ExportDevice {
 
   /** The loop device, while it is attached. */
   get path(): string | undefined {
-    return this.loops[0];
+    return this.recordedLoop ?? this.loops[0];
   }
 
   get sizeBytes(): number {
@@ -192,11 +192,16 @@ export class ExportDevice {
   }
 
   /** The kernel forgets a backing file's path when the mount namespace that attached it ends. */
-  private get loops(): string[] {
+  private get recordedLoop(): string | undefined {
     const recorded = ifThere(() => fs.readFileSync(join(this.folder, 'loop'), 'utf8')) ?? '';
     const [device = '', attachment] = recorded.split(' ');
-    const isOurs = attachment !== undefined && attachmentOf(device) === attachment;
-    return [...new Set([...this.file.loopDevices(this.kernelDevice), ...(isOurs ? [device] : [])])];
+    return attachment !== undefined && attachmentOf(device) === attachment ? device : undefined;
+  }
+
+  /** This scans all loop devices of the machine. */
+  private get loops(): string[] {
+    const own = this.recordedLoop;
+    return [...new Set([...this.file.loopDevices(this.kernelDevice), ...(own ? [own] : [])])];
   }
 
   private get hasDaemons(): boolean {
