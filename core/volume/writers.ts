@@ -12,7 +12,7 @@ import type { Tx } from './database.ts';
 import type { EngineWriter } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
 import { volumeFailure } from './failures.ts';
-import { isShare, refuseShare, termsOf } from './shares/share-rules.ts';
+import { isShare, refuseShare, isStopped } from './shares/share-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 
@@ -78,7 +78,7 @@ export async function refuseWriters(
 /** A share counts as written also while no machine serves it. */
 async function refuseServed({ db }: VolumeCore, id: string, change: Change): Promise<void> {
   const [row] = await findRows(db, 'volume', { id });
-  if (isShare(row) && !(change === 'deleted' && termsOf(row).isStopped)) refuseShare(row, change);
+  if (isShare(row) && !(change === 'deleted' && isStopped(row))) refuseShare(row, change);
 }
 
 /** Called before a reservation, which refuses a volume with attachments by itself. */

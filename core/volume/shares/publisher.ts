@@ -9,9 +9,10 @@ import {
   type WorkObservers,
 } from '#common';
 import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
-import type { Db } from '../database.ts';
+import type { Db, Tx } from '../database.ts';
 import type { VolumeEngine } from '../engine.ts';
-import { isDiscarded, listShareRows, type ShareRow, termsOf } from './share-rules.ts';
+import { findRow } from '../rows.ts';
+import { isDiscarded, isShare, isStopped, listShareRows, resumeShare, type ShareRow, termsOf } from './share-rules.ts';
 
 export interface ShareAccess extends ShareServers {
   readonly smbPort: number;
@@ -24,10 +25,13 @@ interface PublisherParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly observers: WorkObservers;
+  change(work: (transaction: Tx) => Promise<void>): Promise<void>;
 }
 
 /** Each is a mount with two small processes. */
 const snapshotsShownMax = 64;
+/** A stop lapses unless an operation deletes the share by then, as after a restart. */
+const stopUs = 60_000_000;
 
 export class SharePublisher {
   /** The answers to the last plan. */
@@ -72,10 +76,16 @@ export class SharePublisher {
   }
 
   private async send(): Promise<void> {
-    const { db, engine } = this.core;
-    const rows = (await listShareRows(db)).filter(
-      (row) => row.made === 1 && !isDiscarded(row) && !termsOf(row).isStopped,
-    );
+    const { db, engine, clock } = this.core;
+    const hasLapsed = (row: ShareRow) =>
+      row.operation_id === null && clock.nowUs() > (termsOf(row).stoppedUs ?? Infinity) + stopUs;
+    const all = (await listShareRows(db)).filter((row) => !isDiscarded(row));
+    for (const { id } of all.filter(hasLapsed))
+      await this.core.change(async (transaction) => {
+        const row = await findRow(transaction, 'volume', id);
+        if (isShare(row) && hasLapsed(row)) await resumeShare(transaction, row);
+      });
+    const rows = all.filter((row) => row.made === 1 && !isStopped(row));
     const served = this.reports.flatMap(({ shares }) => shares).filter((one) => one.revision);
     const plan: PlannedShare[] = [];
     for (const row of rows) {
@@ -88,7 +98,7 @@ export class SharePublisher {
         });
       plan.push(await this.planOf(row));
     }
-    this.planned = plan.length;
+    this.planned = all.length;
     this.reports = await this.access.serve(plan);
   }
 

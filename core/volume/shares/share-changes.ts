@@ -95,7 +95,7 @@ export async function createShare(core: VolumeCore, by: Requester, spec: NewShar
     const slot = await admit(transaction, name);
     await refuseTakenName(transaction, 'volume', row, true);
     await quotaClaimOf(by)(core, transaction, projectId, id, volumeAmounts(type.name, size));
-    const terms: ShareTerms = { revision: 1, slot, smb, networks, isStopped: false };
+    const terms: ShareTerms = { revision: 1, slot, smb, networks };
     await insertRows(transaction, 'volume', { ...row, share_json: JSON.stringify(terms) });
     await recordVolumeUsage(core, transaction, 'volume', id);
     const input = { volumeId: id, source: { kind: 'empty' } };
@@ -151,7 +151,7 @@ export async function deleteShare(core: VolumeCore, by: Requester, id: string): 
       const row = await getShareRow(transaction, id);
       // A deletion that is refused must not disconnect the clients.
       if (isStopped) await refuseDeletion(core, transaction, row, { cascade: true, force: false });
-      await changeTerms(transaction, row, { isStopped });
+      await changeTerms(transaction, row, { stoppedUs: isStopped ? clock.nowUs() : undefined });
     });
   await stop(true);
   try {

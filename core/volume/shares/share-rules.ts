@@ -16,8 +16,8 @@ export interface ShareTerms {
   readonly slot: number;
   readonly smb: boolean;
   readonly networks: readonly string[];
-  /** Its deletion has begun, so no machine serves it. */
-  readonly isStopped: boolean;
+  /** When its deletion began. No machine serves it meanwhile. */
+  readonly stoppedUs?: number | undefined;
 }
 
 export type ShareRow = VolumeRow & { readonly share_name: string; readonly share_json: string };
@@ -28,6 +28,8 @@ const deletions = ['volume.delete', 'volume.discard'];
 export const isShare = (row: VolumeRow | undefined): row is ShareRow => row?.share_name != null;
 
 export const termsOf = (row: ShareRow): ShareTerms => JSON.parse(row.share_json);
+
+export const isStopped = (row: ShareRow): boolean => termsOf(row).stoppedUs !== undefined;
 
 /** It can still be restored. */
 export const isDiscarded = (row: VolumeRow): boolean =>
@@ -47,7 +49,7 @@ export function refuseShare(row: VolumeRow | undefined, change: string): void {
 export function refuseOnShare(row: VolumeRow | undefined, operationKind: string): void {
   if (!isShare(row) || harmless.includes(operationKind)) return;
   if (!deletions.includes(operationKind)) refuseShare(row, 'overwritten, retyped or moved');
-  if (!termsOf(row).isStopped) refuseShare(row, 'deleted');
+  if (!isStopped(row)) refuseShare(row, 'deleted');
 }
 
 export async function changeTerms(db: Db, row: ShareRow, change: Partial<ShareTerms>) {
@@ -68,7 +70,7 @@ export async function listShareRows(db: Db): Promise<ShareRow[]> {
   return rows.filter(isShare);
 }
 
-/** For a deleted volume that is being restored, and is no longer discarded. */
+/** For a volume that is being restored, or whose deletion has not happened. */
 export async function resumeShare(transaction: Db, row: VolumeRow): Promise<void> {
   if (!isShare(row)) return;
   const named = await findRows(transaction, 'volume', { share_name: row.share_name });
@@ -76,5 +78,5 @@ export async function resumeShare(transaction: Db, row: VolumeRow): Promise<void
     const share_name = `${row.share_name.slice(0, 50)}-${row.id.slice(0, 8)}`;
     await updateRows(transaction, 'volume', { id: row.id }, { share_name });
   }
-  await changeTerms(transaction, row, { isStopped: false });
+  await changeTerms(transaction, row, { stoppedUs: undefined });
 }

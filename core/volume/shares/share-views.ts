@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import type { VolumeCore } from '../core.ts';
 import { timeOf } from '../fields.ts';
 import { findSchedule } from '../schedules/schedule-rows.ts';
-import { isDiscarded, listShareRows, type ShareRow, termsOf } from './share-rules.ts';
+import { isDiscarded, isStopped, listShareRows, type ShareRow, termsOf } from './share-rules.ts';
 
 export interface ShareView {
   /** Also that of its volume. */
@@ -51,13 +51,13 @@ export function stateOf(
   { shares: { reports } }: VolumeCore,
   row: ShareRow,
 ): Pick<ShareView, 'status' | 'problem' | 'server'> {
-  const { revision, isStopped } = termsOf(row);
+  const { revision } = termsOf(row);
   const states = reports.flatMap(({ machine, shares }) =>
     shares.filter(({ id }) => id === row.id).map((one) => ({ ...one, machine })),
   );
   const current = states.find((one) => one.revision === revision);
   const { machine: server = null, problem = null } = current ?? states[0] ?? {};
-  if (isStopped) return { status: 'deleting', problem: null, server };
+  if (isStopped(row)) return { status: 'deleting', problem: null, server };
   if (current !== undefined) return { status: 'available', problem, server };
   const refusal = reports.find((one) => one.refusal)?.refusal;
   const why = (row.made === 0 ? row.failure : problem) ?? (server === null ? refusal : undefined);

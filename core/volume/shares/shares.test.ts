@@ -1,6 +1,10 @@
 /** The records of shares. No machine serves them here, so no holder protects their volumes. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { tablesOf } from '#core/state';
+import type { VolumeTables } from '../tables.ts';
 import { projects, startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
+import { getShareRow } from './share-changes.ts';
+import { changeTerms } from './share-rules.ts';
 
 let cloud: VolumeCloud;
 beforeAll(async () => {
@@ -113,6 +117,15 @@ test('a refused change changes nothing', async () => {
   expect(share).toMatchObject({ size: 2, nfs: { networks: ['10.0.0.1/32'] } });
   await ask(413, 'POST /shares', { share: { name: 'huge', size: 500 } });
   await ask(400, 'POST /shares', { share: { name: 'a]\n[b', size: 1 } });
+});
+
+test('a share is served again if a restart has interrupted its deletion', async () => {
+  const { id } = await create('interrupted');
+  const db = tablesOf<VolumeTables>(cloud.state.db);
+  await changeTerms(db, await getShareRow(db, id), { stoppedUs: 0 });
+  // A creation sends the plan.
+  await create('next');
+  expect((await ask(200, `GET /shares/${id}`)).body.share.status).toBe('starting');
 });
 
 test('a deleted share frees its name, keeps its port, and can be restored', async () => {
