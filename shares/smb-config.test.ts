@@ -17,16 +17,16 @@ test('a key that is no plain user name gets no account', () => {
   expect(usableLogins(keys.map(loginOf))).toEqual([loginOf('fine.1')]);
 });
 
-test('a chosen key does not displace a generated one that differs in case', () => {
-  for (const [real, chosen] of [
+test("no key displaces another project's that differs in case", () => {
+  for (const [plain, other] of [
     ['AB12'.repeat(5), 'ab12'.repeat(5)],
     ['ab12'.repeat(8), 'AB12'.repeat(8)],
-  ] as const)
-    for (const keys of [
-      [real, chosen],
-      [chosen, real],
-    ])
-      expect(usableLogins(keys.map(loginOf))).toEqual([loginOf(real)]);
+    ['backup', 'BACKUP'],
+  ] as const) {
+    const logins = [loginOf(plain), loginOf(other), { ...loginOf(other), projectId: 'q' }];
+    const names = usableLogins(logins).map(({ accessKey }) => accessKey);
+    expect(names).toEqual([plain, `${other}~p`, `${other}~q`]);
+  }
 });
 
 test("a group keeps its number when another project's accounts go", () => {

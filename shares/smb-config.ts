@@ -15,14 +15,18 @@ export interface Account extends Login {
 export const ownerId = 65_534;
 
 /**
- * The keys that can be user names. Users may choose their keys, and SMB ignores case, so of two
- * that differ only in case, the one that has the form of a generated key wins.
+ * The keys as user names. Users may choose their keys, and SMB ignores case, so a plain name
+ * belongs to one spelling: that of a generated key, or else lower case. Any other spelling is
+ * qualified by its project. No name depends on which other keys exist.
  */
 export function usableLogins(logins: readonly Login[]): Login[] {
-  const valid = logins.filter(({ accessKey }) => /^[a-z\d][\w.-]{0,63}$/i.test(accessKey));
-  const rankOf = ({ accessKey }: Login) => Number(/^(?:[A-Z\d]{20}|[a-f\d]{32})$/.test(accessKey));
-  const sorted = valid.toSorted((one, other) => rankOf(one) - rankOf(other));
-  return [...new Map(sorted.map((one) => [one.accessKey.toLowerCase(), one])).values()];
+  const named = logins.flatMap((login) => {
+    const { accessKey: key, projectId } = login;
+    if (!/^[a-z\d][\w.-]{0,63}$/i.test(key)) return [];
+    if (key === (/^[a-z\d]{20}$/i.test(key) ? key.toUpperCase() : key.toLowerCase())) return login;
+    return /^[a-z\d-]+$/.test(projectId) ? { ...login, accessKey: `${key}~${projectId}` } : [];
+  });
+  return [...new Map(named.map((one) => [one.accessKey.toLowerCase(), one])).values()];
 }
 
 /** No key begins with an underscore, so none is the name of a group or of a fixed account. */
