@@ -23,6 +23,7 @@ export interface VolumeCreatorParts {
   readonly open: (head: VolumeHead, at: PointName) => Promise<OpenPoint>;
   /** Called for a volume whose head still names this gateway after it was closed. */
   readonly onLeft: (id: string) => void;
+  readonly flush: (id: string) => Promise<void> | undefined;
 }
 
 /** The ID prefix of the pin that the clones of a read-only volume share. */

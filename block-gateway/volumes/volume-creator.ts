@@ -57,6 +57,7 @@ export class VolumeCreator {
    * which would otherwise depend on a key that another project can delete.
    */
   private async createFrom(request: NewContent, from: From): Promise<VolumeHead> {
+    if ((from.snapshot ?? from.atMs) === undefined) await this.parts.flush(from.volume);
     const source = requireHead(
       await findCurrentHead(this.options.tables, from.volume),
       from.volume,

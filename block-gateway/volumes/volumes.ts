@@ -151,7 +151,8 @@ export class VolumesOfGateway implements Volumes {
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
     const open = (head: VolumeHead, at: PointName) => this.openPoint(head, at);
-    this.creator = new VolumeCreator({ options, engine, points, attempts, open, onLeft });
+    const flush = (id: string) => this.beforeCopy?.(id);
+    this.creator = new VolumeCreator({ options, engine, points, attempts, open, onLeft, flush });
     this.replacements = new Replacements({
       tables,
       points: this.points,
@@ -167,9 +168,6 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async create(request: CreateVolume): Promise<VolumeInfo> {
-    const { from } = request;
-    if (from && 'volume' in from && (from.snapshot ?? from.atMs) === undefined)
-      await this.beforeCopy?.(from.volume);
     return await this.make(request, (content) => this.creator.create({ ...request, ...content }));
   }
 

@@ -12,7 +12,7 @@ import type { Tx } from './database.ts';
 import type { EngineWriter } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
 import { volumeFailure } from './failures.ts';
-import { isShare, refuseShare, isStopped } from './shares/share-rules.ts';
+import { isShare, isStopped, refuseShare } from './shares/share-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 

@@ -7,7 +7,12 @@ export const sharesRole: MemberRole<RoleMember> = async ({ shares, shared, peers
   const { name, host } = peers.self;
   type Cache = Pick<typeof shares, 'flush'>;
   peers.offer<Cache>('share-cache', { flush: (id) => shares.flush(id) });
-  shares.flushOthers = (id) => peers.gather('share-cache', (peer: Cache) => peer.flush(id));
+  shares.caches = () => {
+    const reachable = peers
+      .list()
+      .filter((one) => one.name !== name && peers.isReachable(one.name));
+    return [shares, ...reachable.map((one) => peers.of<Cache>(one.name, 'share-cache'))];
+  };
   shares.memberPlace = async () => {
     if (shared.get(virtualIpKey) === undefined)
       return peers.list()[0]?.name === name ? { host } : undefined;

@@ -79,6 +79,18 @@ test("SMB admits only the keys of a share's project, by their roles", async () =
   expect(listed.match(/^Disk\|\w+/gm)).toEqual(['Disk|docs']);
 });
 
+test('keys of two projects that differ only in case both log in', async () => {
+  fs.writeFileSync(join(cwd, 'secret'), 'a-long-secret');
+  const userOf = (project: string, key: string) =>
+    `{ roles: { ${project}: member }, keys: { ${key}: { secretFile: secret } } }`;
+  const file = `users: { low: ${userOf('admin', 'backup')}, up: ${userOf('office', 'BACKUP')} }`;
+  fs.writeFileSync(join(cwd, 'keys.yaml'), file);
+  await cloud.pileus(['apply', join(cwd, 'keys.yaml')]);
+  const { project_id: project } = await json('share show docs');
+  await sees(() => smb(`BACKUP~${project}%a-long-secret`, 'get a -'), 'old text');
+  await sees(() => smb('backup%a-long-secret', 'ls', 'team'), 'plan.txt');
+});
+
 test('a link leads out of no share, and a daemon of NFS sees no other', async () => {
   const [folder, other] = [docs, await json('share show team')].map(
     ({ id }) => `${mounts(`${id}/volume ext4`)[0]?.split(' ')[1]}/files`,

@@ -12,7 +12,15 @@ import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan
 import type { Db, Tx } from '../database.ts';
 import type { VolumeEngine } from '../engine.ts';
 import { findRow } from '../rows.ts';
-import { isDiscarded, isShare, isStopped, listShareRows, resumeShare, type ShareRow, termsOf } from './share-rules.ts';
+import {
+  isDiscarded,
+  isShare,
+  isStopped,
+  listShareRows,
+  resumeShare,
+  type ShareRow,
+  termsOf,
+} from './share-rules.ts';
 
 export interface ShareAccess extends ShareServers {
   readonly smbPort: number;

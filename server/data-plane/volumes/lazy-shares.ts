@@ -18,7 +18,8 @@ const flushMs = 20_000;
 export class LazyShares {
   /** On a member, its role says whether it serves: at a virtual IP, or at its own address. */
   memberPlace: (() => Promise<Partial<Place> | undefined>) | undefined;
-  flushOthers: ((id: string) => Promise<unknown>) | undefined;
+  /** The machines that may have cached changes of a share. */
+  caches = (): { flush(id: string): Promise<void> }[] => [this];
   readonly calls: ShareServers;
   private readonly parts: Parts;
   private readonly context: ServerContext;
@@ -44,16 +45,16 @@ export class LazyShares {
     // The copy is made in any case, since the share's server may be down.
     volumes.beforeCopy = async (id) => {
       if (!(await volumes.attachments.list(id)).some((one) => one.id === id)) return;
-      const flushing = Promise.all([this.flush(id), this.flushOthers?.(id)]);
+      const warn = (err: unknown) =>
+        context.log.warn({ err, volume: id }, 'the copy of a share may lack unsynced changes');
+      const flushing = Promise.all(this.caches().map((one) => one.flush(id).catch(warn)));
       await unlessLate(context.clock, flushMs, flushing);
     };
   }
 
   /** Writes this machine's cached changes of a share to its volume. */
   async flush(id: string): Promise<void> {
-    await this.server?.flush(id).catch((err: unknown) => {
-      this.context.log.warn({ err, volume: id }, 'the copy of a share may lack unsynced changes');
-    });
+    await this.server?.flush(id);
   }
 
   /** Call it when NBD listens. It takes over the mounts that a crash has left. */
