@@ -86,8 +86,10 @@ export class SmbServer {
     const isLast = this.parts.clock.monotonicMs() > this.sweepUntilMs;
     const valid = new Set(this.accounts.values().map(({ uid }) => uid));
     const sessions = await this.daemon.run(['smbstatus', config, '--processes', '--numeric']);
+    // A session that is still logging in has the user ID 2^32 - 1.
+    const isOurs = (uid: number) => uid >= firstUid && uid < this.nextUid;
     const ended = [...sessions.matchAll(/^(\d+) +(\d+) /gm)]
-      .filter(([, , uid]) => Number(uid) >= firstUid && !valid.has(Number(uid)))
+      .filter(([, , uid]) => isOurs(Number(uid)) && !valid.has(Number(uid)))
       .map(([, pid = '']) => pid);
     // A session may have ended by itself meanwhile.
     if (ended.length > 0) await this.daemon.run(['sh', '-c', 'kill -KILL "$@"; :', 'sh', ...ended]);
