@@ -155,15 +155,6 @@ test('only NFS makes each new file wait, and a failed file system is repaired', 
 
   fs.writeFileSync(`/sys/fs/ext4/${device()}/trigger_fs_error`, 'test');
   await sees(() => smb(logins.admin, 'put new repaired', 'team'), 'putting file');
-
-  // A file without a name is damage that only an operator may repair.
-  for (const how of ['--freeze', '--unfreeze'])
-    await runOk('fsfreeze', [how, mounted().split(' ')[1] ?? '']);
-  await runOk('debugfs', ['-w', '-R', 'unlink files/unsynced', `/dev/${device()}`]);
-  fs.writeFileSync(`/sys/fs/ext4/${device()}/trigger_fs_error`, 'test');
-  const problem = await sees(async () => `${(await json('share show team')).problem}`, 'Repair');
-  await runOk('sh', ['-c', problem.replace(/.*with: e2fsck/s, 'e2fsck -y')]);
-  await sees(() => smb(logins.admin, 'get repaired -', 'team'), 'new text');
   await expect(cloud.pileus(['volume', 'detach', id, id])).rejects.toThrow('holds the share');
 });
 

@@ -1,6 +1,5 @@
 /** The records of shares. No machine serves them here, so no holder protects their volumes. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { tablesOf } from '#core/state';
 import type { VolumeTables } from '../tables.ts';
 import { projects, startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
 import { getShareRow } from './share-changes.ts';
@@ -121,7 +120,7 @@ test('a refused change changes nothing', async () => {
 
 test('a share is served again if a restart has interrupted its deletion', async () => {
   const { id } = await create('interrupted');
-  const db = tablesOf<VolumeTables>(cloud.state.db);
+  const db = cloud.state.db.$extendTables<VolumeTables>();
   await changeTerms(db, await getShareRow(db, id), { stoppedUs: 0 });
   // A creation sends the plan.
   await create('next');

@@ -1,0 +1,16 @@
+/** The operator's repair needs the device for itself. */
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { systemClock } from '#common';
+import { ShareMount } from './share-mount.ts';
+
+test('a damaged share asks for its device again only when the marker is gone', async () => {
+  using state = fs.mkdtempDisposableSync(join(tmpdir(), 'share-mount-'));
+  const mount = new ShareMount({ state: state.path, folder: join(state.path, 'v') }, systemClock);
+  fs.writeFileSync(join(state.path, 'damaged'), 'the remedy');
+  await expect(mount.mount(false)).rejects.toThrow('the remedy');
+  fs.rmSync(join(state.path, 'damaged'));
+  await expect(mount.mount(false)).rejects.toThrow('the device is attached');
+});
