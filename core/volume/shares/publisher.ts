@@ -11,10 +11,8 @@ import {
 import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
 import type { Db, Tx } from '../database.ts';
 import type { VolumeEngine } from '../engine.ts';
-import { findRow } from '../rows.ts';
 import {
   isDiscarded,
-  isShare,
   isStopped,
   listShareRows,
   resumeShare,
@@ -88,10 +86,10 @@ export class SharePublisher {
     const hasLapsed = (row: ShareRow) =>
       row.operation_id === null && clock.nowUs() > (termsOf(row).stoppedUs ?? Infinity) + stopUs;
     const all = (await listShareRows(db)).filter((row) => !isDiscarded(row));
-    for (const { id } of all.filter(hasLapsed))
+    if (all.some(hasLapsed))
       await this.core.change(async (transaction) => {
-        const row = await findRow(transaction, 'volume', id);
-        if (isShare(row) && hasLapsed(row)) await resumeShare(transaction, row);
+        for (const row of await listShareRows(transaction))
+          if (hasLapsed(row)) await resumeShare(transaction, row);
       });
     const rows = all.filter((row) => row.made === 1 && !isStopped(row));
     const served = this.reports.flatMap(({ shares }) => shares).filter((one) => one.revision);
