@@ -72,8 +72,8 @@ export const sharesCommand = (print: (text: string) => void): Command =>
     });
 
 /**
- * NFS syncs each file that it writes, and smbclient none. Reads come from the server's cache. NFS is
- * off during the rows of SMB. Only the share syncs the directory of a file that NFS creates.
+ * NFS syncs each file that it writes, and smbclient none. Reads come from the server's cache.
+ * NFS is off during the rows of SMB. Only the share syncs the directory of a file that NFS creates.
  */
 function rowsOf(cwd: string, { files, mebibytes }: Options) {
   type Run = (target: Target, round: number) => unknown;
