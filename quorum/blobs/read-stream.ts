@@ -33,7 +33,7 @@ export interface StreamRange {
 /** The caller's own reservation covers a read of this size. */
 export const narrowReadBytes = 64 * 1024;
 /** Each stream holds up to two reads. */
-export const wideStreamsMax = 8;
+export const wideStreamsMax = 32;
 /** The memory for all runs of a thread. */
 export const runMemoryBytesMax = 128 * 1024 * 1024;
 export const deviceRunBytes = 2 * longReadBytes;
