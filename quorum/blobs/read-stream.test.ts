@@ -97,8 +97,8 @@ test('reads go to the local replica, and to the others only while it is busy', a
 
 test.each([
   { isHard: false, streams: wideStreamsMax, shortReads: 6, reads: 2 },
-  // The memory that is left takes the end of the blob in one run.
-  { isHard: true, streams: Math.floor(runMemoryBytesMax / data.length), shortReads: 4, reads: 1 },
+  // Without memory for a run, the stream reads as from an SSD.
+  { isHard: true, streams: Math.floor(runMemoryBytesMax / data.length), shortReads: 2, reads: 1 },
 ])('$streams streams make long reads, and one that is abandoned makes room', async (row) => {
   const world = new TestReplicas();
   if (row.isHard) for (const { memory } of world.devices) onHardDisk(memory);
