@@ -280,7 +280,7 @@ class BodyWriter {
     if (bytes > 0) this.spareMemory.release(this.account, bytes);
   }
 
-  /** Reserves anew for each batch, and always leaves room for another body to widen. */
+  /** Reserves again for each batch, and always leaves room for another body to widen. */
   private reserveExtra(): void {
     const { spareMemory, account, spareBytes } = this;
     if (this.extraBytes > 0) spareMemory.release(account, this.extraBytes);
