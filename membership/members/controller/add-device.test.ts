@@ -22,8 +22,8 @@ test.each([
     commit: async () => {},
     closing: new AbortController(),
   };
-  const turns = { within: (work: () => unknown) => work() };
-  const reconciler = { isBlocked, turns, updateMap: async () => {} };
+  const lock = { within: (work: () => unknown) => work() };
+  const reconciler = { isBlocked, lock, updateMap: async () => {} };
   const added: RingDevice[] = [];
   const change = { addDevices: async (some: RingDevice[]) => added.push(...some) };
   const data = { change, deviceIds: { allocate: () => [1] } };
