@@ -140,7 +140,8 @@ test('a filling disk, a missed snapshot and an old backup are named', { timeout 
   fs.rmSync(filler);
 
   await until(async () => expect((await api.ok('GET', '/snapshots')).snapshots).toHaveLength(1));
-  await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes: 0 } });
+  // Only the default can be set below the usage of a project.
+  await api.ok('PUT', '/os-quota-class-sets/default', { quota_class_set: { gigabytes: 0 } });
   await Promise.all([cloud.down(), target.down()]);
   const clock = new FakeClock(join(cloud.data, '..', 'clock'));
   clock.set(3 * 3_600);
