@@ -1,6 +1,6 @@
 /**
  * The versions of rows that a store has accepted most recently, from which a writer that lost its
- * reply learns its outcome (quorum/rows/DESIGN.md).
+ * reply learns its outcome (quorum/owners/DESIGN.md).
  *
  * The history is a ring of numbers in memory, so an accept allocates nothing. Each entry names the
  * version that it replaced. A gap, as after a restart, therefore shows as a broken chain, and is

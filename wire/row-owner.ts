@@ -1,4 +1,4 @@
-/** The call by which a writer hands one attempt to the row's owner (quorum/rows/DESIGN.md). */
+/** The call by which a writer hands one attempt to the row's owner (quorum/owners/DESIGN.md). */
 import type { Row, RowWrite } from './device-data.ts';
 import type { Version } from './versions.ts';
 

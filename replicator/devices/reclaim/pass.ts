@@ -8,7 +8,7 @@
  * 5. `sweep`: the blobs that are due and the rows without an owner are deleted.
  *
  * A pass that can condemn or delete a blob first raises the reference fence. Other passes skip step
- * 3. `DESIGN.md` proves that no reference is missed.
+ * 3. `PROOF.md` proves that no reference is missed.
  *
  * Invariant: what was read counts only once a checkpoint has found all devices healthy and the ring
  * unchanged. Rows keep their order in every ring, so the rest may be read under another ring.

@@ -1,4 +1,4 @@
-/** Each step of garbage collection by itself. `DESIGN.md` has the proof that relies on them. */
+/** Each step of garbage collection by itself. `PROOF.md` has the proof that relies on them. */
 import { Readable } from 'node:stream';
 import { describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
