@@ -133,7 +133,7 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     if (mark !== undefined && attempt.isRetry) throw emptied(path);
   }
   await folder.disk.makeDirectory(path);
-  const hasPeers = isReplicated(loadMap(folder));
+  const hasPeers = () => isReplicated(loadMap(folder));
   const location = {
     device,
     store: 0,
@@ -141,7 +141,7 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     deviceId: deviceIdentityOf(context.clusterId, device),
     clusterId: context.clusterId,
     // A single replica cannot be refilled.
-    replaced: mark !== undefined && hasPeers,
+    replaced: mark !== undefined && hasPeers(),
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
   };

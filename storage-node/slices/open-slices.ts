@@ -35,7 +35,7 @@ export interface SlicesOptions {
   readonly folder: string;
   readonly stores: DeviceStores;
   /** Other devices can refill a store whose folder is lost. */
-  readonly hasPeers: boolean;
+  hasPeers(): boolean;
   readonly disk: Disk;
   readonly log: Logger;
 }
@@ -206,7 +206,8 @@ class Slices implements SliceKeeper {
   }
 
   private async reopenStore(store: number): Promise<void> {
-    const { disk, hasPeers } = this.options;
+    const { disk } = this.options;
+    const hasPeers = this.options.hasPeers();
     const folder = this.folderOf(store);
     if (!hasPeers && !(await disk.exists(folder))) {
       const message = `${folder} is missing and there is no other replica. Put it back, or create it empty to continue without its data`;

@@ -38,7 +38,7 @@ class Machine {
       open: async (stores) => {
         this.attempts += 1;
         const first = await this.openStore({ ...common, store: 0, ...stores.watch });
-        return await openSlices(first, { ...common, stores, disk, hasPeers: true });
+        return await openSlices(first, { ...common, stores, disk, hasPeers: () => true });
       },
     });
     return { device, view: this.workers[2]?.devices.get(0) ?? expect.unreachable() };

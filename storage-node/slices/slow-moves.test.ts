@@ -51,7 +51,14 @@ async function machine(deviceCount: number) {
     ids.map(async (device) => {
       const stores = await main.announce(device, () => Promise.reject(refusalOf('failed')));
       const { disk } = diskOf(device);
-      const parts = { device, folder: '/device', disk, log: silentLogger, hasPeers: true, stores };
+      const parts = {
+        device,
+        folder: '/device',
+        disk,
+        log: silentLogger,
+        hasPeers: () => true,
+        stores,
+      };
       await openSlices(await diskOf(device).open(random), parts);
       return stores;
     }),

@@ -22,14 +22,14 @@ const [object, settings] = [rowIn('object'), rowIn('control-record')];
 const corrupt = { kind: 'corrupt' };
 
 /** Only the newest log file is readable. */
-async function damaged() {
+async function damaged(hasPeers = () => false) {
   const world = new CountedDevice();
   const first = await world.open({ hasPeers: false });
   for (const row of [object, settings]) await first.acceptRow(row);
   await putBlobs(first, [1], inFileBytes);
   await putBlobs(first, [2, 3], inLogBytes);
   await first.close();
-  const device = await world.open({ hasPeers: false });
+  const device = await world.open({ hasPeers });
   const pathsIn = async (folder: string) =>
     (await world.disk.list(folder)).map(({ name }) => `${folder}/${name}`).sort();
   const logs = await pathsIn('/device/log');
@@ -68,8 +68,13 @@ test('a rebuilt blob may differ from the unreadable one, but not from a readable
   expect(await listed()).toEqual([]);
 });
 
-test('the scrub finds it, and an error that passes loses nothing', async () => {
-  const { world, device, reads, listed } = await damaged();
+test.each([
+  ['always', false],
+  ['since the ring changed', true],
+])('alone %s, the scrub finds it, and an error that passes loses nothing', async (_, hadPeers) => {
+  let hasPeers = hadPeers;
+  const { world, device, reads, listed } = await damaged(() => hasPeers);
+  hasPeers = false;
   let after: string | undefined;
   do
     after = (await device.survey({ what: 'scrub', ...(after && { after }), bytesMax: 2 ** 20 }))

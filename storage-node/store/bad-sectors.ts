@@ -21,7 +21,7 @@ export interface BadSectorParts {
   readonly log: Log;
   readonly logger: Logger;
   readonly clock: Clock;
-  readonly hasPeers: boolean;
+  hasPeers(): boolean;
 }
 
 interface Range {
@@ -72,7 +72,7 @@ export class BadSectors {
 
   /** Fails as `corrupt` for a bad sector, and otherwise with the read's own error. */
   async fail(name: string, error: unknown, range = wholeRecord): Promise<never> {
-    if (this.parts.hasPeers) throw error;
+    if (this.parts.hasPeers()) throw error;
     await this.checkIsLocal(error);
     this.add(name, range);
     throw unreadable(name);

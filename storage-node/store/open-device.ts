@@ -127,7 +127,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
       wipesIndex,
       onIndexDamage,
       guard,
-      hasPeers: hasPeers(),
+      hasPeers,
     });
   };
   // The first store opens while the others are closed.
@@ -141,7 +141,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
 interface OpenOnceOptions extends OpenDeviceOptions {
   readonly wipesIndex: boolean;
   readonly guard: FileGuard;
-  readonly hasPeers: boolean;
+  readonly hasPeers: () => boolean;
   readonly onIndexDamage: (reason: string) => void;
 }
 
@@ -201,7 +201,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       site: options.indexSite,
       tablesMax: settings.indexTablesMax,
       freeSpace: () => space.releaseBallast(),
-      isAlone: !options.hasPeers,
+      isAlone: !options.hasPeers(),
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(storage, {
@@ -462,7 +462,7 @@ async function replayLog(
       checkpointBytes: settings.checkpointBytes,
       checkpoint: () => checkpoint(index, committer.lastBatch),
       onGap: async () => {
-        if (options.hasPeers && !hasGap) await refill.begin();
+        if (!hasGap && options.hasPeers()) await refill.begin();
         hasGap = true;
       },
       onSlot: (slot) => {

@@ -36,7 +36,7 @@ export interface ScrubParts extends LogRecordParts {
   readonly slots: Slots;
   readonly badSectors: BadSectors;
   /** Without peers, unreadable data is not quarantined, since a later read may succeed. */
-  readonly hasPeers: boolean;
+  hasPeers(): boolean;
   readonly onIndexDamage: () => void;
   readonly onDeadDamage: (file: number) => void;
 }
@@ -207,7 +207,7 @@ export class Scrub {
     const key = rowKeyOf(name);
     const onUnreadable = async () => {
       if (await rows.rewrite(key, row, { meta: undefined, body: undefined })) return;
-      if (hasPeers) await rows.records.quarantine(key, row);
+      if (hasPeers()) await rows.records.quarantine(key, row);
       else badSectors.add(name);
     };
     return this.ifSuspect(row, recordLength(row), () => rows.verify(key, row), onUnreadable);
@@ -222,7 +222,7 @@ export class Scrub {
     if (blob.lost) return unread;
     const verify = () => this.isWhole(name, blob);
     const quarantine = async () => {
-      if (this.parts.hasPeers) await this.parts.blobs.quarantine(blobKeyOf(name), blob);
+      if (this.parts.hasPeers()) await this.parts.blobs.quarantine(blobKeyOf(name), blob);
     };
     if (blob.slot === 0 || this.suspects.has(blob))
       return this.ifSuspect(blob, blob.length, verify, quarantine);

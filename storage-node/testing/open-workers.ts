@@ -47,7 +47,7 @@ export async function openWithWorkers(options: WorkersOptions): Promise<WorkersD
   const main = present(workers[0]);
   for (const { self } of threads.slice(1)) await main.join(self);
   const announced = await main.announce(0, () => Promise.reject(refusalOf('failed')));
-  const parts = { device: 0, folder, disk, log, hasPeers, stores: announced };
+  const parts = { device: 0, folder, disk, log, hasPeers: () => hasPeers, stores: announced };
   const { close, identity } = await openSlices(await open(0, {}), parts);
   const now = {
     get layout() {

@@ -13,7 +13,7 @@ interface OpenedParts {
 
 interface LogContext {
   readonly folder: string;
-  readonly hasPeers: boolean;
+  hasPeers(): boolean;
   readonly log: Logger;
 }
 
@@ -34,12 +34,12 @@ export async function checkLog(
     if (stats !== undefined && (refill.active || stats.live > stats.tombstones)) lost ??= number;
   }
   if (!isShort && lost === undefined) return 'matches';
-  if (!isShort && !hasPeers && !refill.active) {
+  if (!isShort && !hasPeers() && !refill.active) {
     logger.error({ path: log.pathOf(lost ?? 0) }, 'a log file is missing; its records are lost');
     return 'matches';
   }
   await log.close();
-  if (!hasPeers) {
+  if (!hasPeers()) {
     const message = `Files of ${folder}/log are missing and there is no other replica. Put them back, or empty ${folder} to continue without its data`;
     throw new Failure('corrupt', 'log-missing', message);
   }
