@@ -158,7 +158,9 @@ it.each([
   ['bbb', 'indeterminate', 'indeterminate'],
   ['nii', 'indeterminate', 'refused'],
   ['nnF', 'refused', 'indeterminate'],
-  ['nx-', 'indeterminate', 'wait'],
+  ['nx-', 'refused', 'wait'],
+  ['nxx', 'indeterminate', 'indeterminate'],
+  ['nx--', 'refused', 'wait'],
   ['nny', 'refused', 'indeterminate'],
 ])('the replies %s are %s, and %s when patient', (replies, ...verdicts) => {
   expect([false, true].map((patient) => quorumOf(replies, patient).verdict())).toEqual(verdicts);

@@ -112,12 +112,13 @@ export class Quorum<T> {
   verdict(): Verdict {
     const { open, refusals } = this;
     const yes = this.answers.length;
-    const { majority } = this.thresholds;
+    const { majority, blocking } = this.thresholds;
     if (yes >= majority) return 'enough';
     if (yes + open >= majority && open > 0) return 'wait';
     if (refusals === 0 && !(this.patient && this.isFenced))
       return this.patient && open > 0 && this.isFull ? 'wait' : 'indeterminate';
-    if (!this.patient) return this.lost + open < majority ? 'refused' : 'indeterminate';
+    // A later version can succeed unless the failures alone prevent a majority.
+    if (!this.patient) return this.lost < blocking ? 'refused' : 'indeterminate';
     if (open > 0) return 'wait';
     return yes === 0 && this.uncertain === 0 ? 'refused' : 'indeterminate';
   }

@@ -77,6 +77,17 @@ describe.each([
       ]);
     }
   });
+
+  test('no update fails while a member is down', async () => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const { world, tables, count, race, delay } = start(seed);
+      if (!isShared) world.owning.clear();
+      world.kill(0);
+      delay(2);
+      await race(4, 4, (at) => tables(1 + (at % 2)).update(ref, raise));
+      expect(await count()).toBe(16);
+    }
+  });
 });
 
 test('values that wait together share one accept', async () => {
