@@ -39,6 +39,8 @@ export interface ShardMap {
   /** The requested shard count. */
   readonly wanted?: number;
   readonly wantedSlices?: number;
+  /** The count that the operator last requested, if above 1. No automatic merge goes below it. */
+  readonly countMin?: number;
   /** Earlier shard sets, newest last. A delayed write may still appear in one of them. */
   readonly left: readonly ShardSet[];
   /** From this epoch on, the users of earlier maps were fenced before each step. */
@@ -68,7 +70,7 @@ export function shardMapRef(id: string): RowRef {
 }
 
 export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
-  const { epoch, now, move, wanted = 0, left, fencedSince, rowEpochs } = map;
+  const { epoch, now, move, wanted = 0, countMin, left, fencedSince, rowEpochs } = map;
   const { objects, versions } = move?.after ?? {};
   const slices = slicesByGeneration(map);
   const values = {
@@ -80,6 +82,7 @@ export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
     count: now.count,
     left: left.map((set) => [`${set.generation}`, set.count]),
     step: move === undefined ? '' : storedSteps[move.step],
+    ...(countMin === undefined ? {} : { countMin }),
     ...(fencedSince === undefined ? {} : { fencedSince }),
     ...(rowEpochs && { rowEpochs }),
     ...(slices.length > 0 && { slices }),
@@ -129,6 +132,7 @@ export function decodeShardRow(row: StoredRow): ShardRow {
     now,
     left: values.pairs('left').map(([generation, count]) => setOf(+generation, count)),
     ...(wanted === 0 ? {} : { wanted, ...(wantedSlices && { wantedSlices }) }),
+    ...(values.has('countMin') ? { countMin: values.number('countMin') } : {}),
     ...(values.has('fencedSince') ? { fencedSince: values.number('fencedSince') } : {}),
     ...(values.has('rowEpochs') ? { rowEpochs: true } : {}),
     ...(step === undefined

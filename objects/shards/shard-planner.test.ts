@@ -66,6 +66,24 @@ test('a container is split and merged automatically as its size changes', async 
   expect((await service.containers.usage(container)).objects).toBe(1);
 });
 
+test('a container that the operator has split keeps its shards until the operator merges it', async () => {
+  const { service, pass } = open();
+  const { container } = await service.containers.create(place);
+  const shardsAfterRound = async () => {
+    await pass(700);
+    return (await service.shards.show(container)).shards;
+  };
+  await service.shards.spread(container, 4);
+  expect(await shardsAfterRound()).toBe(4);
+  const names = Array.from({ length: 41 }, (_, at) => `photo ${at}`);
+  for (const name of names) await service.objects.put({ container, name, body: Buffer.alloc(1) });
+  expect(await shardsAfterRound()).toBe(32);
+  for (const name of names) await service.objects.delete({ container, name });
+  expect(await shardsAfterRound()).toBe(4);
+  await service.shards.spread(container, 1);
+  expect(await shardsAfterRound()).toBe(1);
+});
+
 test('the shard map of a deleted container is removed, also during a move', async () => {
   const { service, cluster, pass } = open();
   const { container } = await service.containers.create(place);

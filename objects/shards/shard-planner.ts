@@ -86,7 +86,10 @@ export class ShardPlanner {
     return row === undefined ? { id, account, name, map: unshardedMap } : decodeShardRow(row);
   }
 
-  /** Requests a layout. The request is dropped if the map has changed since `planned`. */
+  /**
+   * Requests a layout. The request is dropped if the map has changed since `planned`. Without
+   * `planned`, the request is the operator's.
+   */
   async want(
     container: ShardedContainer,
     layout: ShardLayout,
@@ -108,10 +111,13 @@ export class ShardPlanner {
           facts: { container: container.name, shards: map.move.to.count },
         });
       }
-      const { wanted, wantedSlices, ...still } = map;
+      const { wanted, wantedSlices, countMin: minBefore = 1, ...rest } = map;
+      const countMin = planned ? minBefore : count;
+      const still = { ...rest, ...(countMin > 1 && { countMin }) };
       const isReached = isSame(layout, map.now);
-      if (wanted === undefined ? isReached : isSame(layout, layoutOf(wanted, wantedSlices)))
-        return 'keep';
+      const isKnown =
+        wanted === undefined ? isReached : isSame(layout, layoutOf(wanted, wantedSlices));
+      if (isKnown && countMin === minBefore) return 'keep';
       const next = { ...still, wanted: count, ...(slices && { wantedSlices: slices }) };
       row = { ...container, map: isReached ? still : next };
       return encodeShardRow(row);
@@ -240,7 +246,7 @@ export class ShardPlanner {
     const { rowsMax } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;
     const rows = await this.countRows(container, map);
-    const targetCount = targetShardCount(rows, map.now.count, rowsMax);
+    const targetCount = Math.max(targetShardCount(rows, map.now.count, rowsMax), map.countMin ?? 1);
     if (targetCount === map.now.count) return;
     // A shard stays in each slice that has a shard, or the next burst would undo the merge.
     const count = evenCount(targetCount, slicesUsed(map.now));
