@@ -1,7 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
+import type { Command } from 'commander';
 import { expect, test } from 'vitest';
+import { settingsSections } from '#server/settings';
+import { unknownVariables } from '#server/settings-environment';
 import { commandFiles } from './command-table.ts';
+import { program } from './program.ts';
 
 /** Each would add at least 0.1 s of CPU time to every command. */
 const heavy = /undici|^NativeModule https?$|typebox|fastify|pino/;
@@ -33,4 +37,14 @@ test('a command loads no other command, and none loads a heavy module', () => {
   expect([commandsIn(forHelp), commandsIn(forQuota)]).toEqual([[], ['quota']]);
   expect(names).toEqual([...commandFiles.keys(), 'help']);
   expect(loaded.filter((name) => heavy.test(name))).toEqual([]);
+});
+
+test('a start does not call the variable of an option unknown', () => {
+  const variablesOf = ({ options, commands }: Command): string[] => [
+    ...options.flatMap(({ envVar }) => envVar ?? []),
+    ...commands.flatMap(variablesOf),
+  ];
+  const env = Object.fromEntries(variablesOf(program()).map((name) => [name, '1']));
+  expect(env).toHaveProperty('PILEUS_VERBOSE');
+  expect(unknownVariables(env, settingsSections)).toEqual([]);
 });
