@@ -18,9 +18,9 @@ test('shows progress after two seconds: continuously on a terminal, every five s
   };
   expect(shownLines(false)).toEqual([
     ...[
-      'Reading 16 % 2 after 2 s\n',
-      'Reading 58 % 7 after 7 s\n',
-      'Reading 100 % 12 after 12 s\n',
+      'Reading 16 % (2 of 12) after 2 s\n',
+      'Reading 58 % (7 of 12) after 7 s\n',
+      'Reading 100 % (12 of 12) after 12 s\n',
     ],
   ]);
   expect(shownLines(true)).toHaveLength(12);

@@ -36,9 +36,12 @@ export function progressLine(stream: NodeJS.WriteStream = process.stderr): Progr
 }
 
 export function renderProgress(progress: Progress, elapsedMs: number): string {
-  const share =
-    progress.total > 0 ? ` ${Math.floor((100 * progress.done) / progress.total)} %` : '';
-  const steps = progress.done > 0 ? ` ${progress.done}` : '';
-  const amount = progress.unit === 'bytes' ? ` ${renderBytes(progress.done)}` : steps;
-  return `${progress.what}${share}${amount} after ${Math.round(elapsedMs / 1000)} s`;
+  return `${progress.what}${renderAmount(progress)} after ${Math.round(elapsedMs / 1000)} s`;
+}
+
+function renderAmount({ done, total, unit }: Progress): string {
+  const render = unit === 'bytes' ? renderBytes : String;
+  if (total > 0)
+    return ` ${Math.floor((100 * done) / total)} % (${render(done)} of ${render(total)})`;
+  return done > 0 || unit === 'bytes' ? ` ${render(done)}` : '';
 }
