@@ -256,7 +256,7 @@ export class AcmeClient {
       throw new Failure(
         'unreachable',
         'acme-unreachable',
-        `Cannot reach the ACME CA at ${url}: ${reason}. Check api.acmeDirectory, api.acmeTrustFile and the network`,
+        `Cannot reach the ACME CA at ${url}: ${reason}. Check api.acmeDirectory, the network, and that this machine trusts the CA's own certificate`,
         { cause },
       );
     }

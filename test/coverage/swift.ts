@@ -170,6 +170,6 @@ export const swiftEntries: readonly SwiftEntry[] = [
     'removal of internal headers, X-Trans-Id(-Extra), access log',
   ),
   works('etag_quoter', 'X-Account-Rfc-Compliant-Etags, X-Container-Rfc-Compliant-Etags'),
-  works('name_check', 'forbidden characters, length, pattern, where `swift.pipeline` names it'),
+  works('name_check', 'forbidden characters, length, pattern; off by default'),
   missing('xprofile', '', 'use Node’s profiler: `node --cpu-prof`'),
 ];
