@@ -76,3 +76,13 @@ test('concurrent requests for a container that is not cached share their reads',
   await Promise.all(Array.from({ length: 50 }, () => service.containers.open('a', 'box')));
   expect(readsOf('container')).toBe(3);
 });
+
+test('requests share one copy of a container until its row changes', async () => {
+  const { service, clock, readsOf } = await start();
+  const first = await service.containers.open('a', 'box');
+  await clock.advance(60_000);
+  expect(await service.containers.open('a', 'box')).toBe(first);
+  expect(readsOf('container')).toBe(1);
+  await service.containers.update(first, () => ({ metadata: { colour: 'red' } }));
+  expect((await service.containers.open('a', 'box')).metadata).toEqual({ colour: 'red' });
+});

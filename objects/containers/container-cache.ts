@@ -3,6 +3,7 @@
  * in a container that it is deleting.
  */
 import type { Clock } from '#common';
+import { sameVersion, type Version } from '#wire';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectFailure } from '../failures.ts';
 import type { Container } from './container-service.ts';
@@ -25,6 +26,8 @@ export interface FetchedContainer extends CachedContainer {
 }
 
 export interface CacheEntry extends CachedContainer {
+  /** Of the container's row. */
+  readonly version: Version;
   /** Uses in the second half of the lease. */
   lateUses: number;
 }
@@ -86,6 +89,15 @@ export class ContainerCache {
       : entry;
   }
 
+  /**
+   * The container that this version of its row was decoded to, even if the entry has expired. Its
+   * rules can have megabytes, so all requests must share one copy, and what is parsed from it.
+   */
+  findDecoded(account: string, name: string, version: Version): Container | undefined {
+    const entry = this.entries.get(`${account}/${name}`);
+    return sameVersion(entry?.version, version) ? entry?.container : undefined;
+  }
+
   /** Counts a use. True once for an entry that is busy in the second half of its lease. */
   isDueForRenewal(entry: CacheEntry): boolean {
     const isLate = this.ageMs(entry.readStart) > Math.min(containerLeaseMs, this.lifeMs) / 2;
@@ -112,7 +124,7 @@ export class ContainerCache {
     return (this.changes.get(`${account}/${name}`) ?? this.changedBefore) > change;
   }
 
-  remember(container: Container, readStart: CacheReadStart): void {
+  remember(container: Container, readStart: CacheReadStart, version: Version): void {
     if (this.lifeMs === 0 || this.hasChanged(container, readStart)) return;
     const key = `${container.account}/${container.name}`;
     this.entries.delete(key);
@@ -120,7 +132,7 @@ export class ContainerCache {
       const [oldest] = this.entries.keys();
       if (oldest !== undefined) this.entries.delete(oldest);
     }
-    this.entries.set(key, { container, readStart, lateUses: 0 });
+    this.entries.set(key, { container, readStart, version, lateUses: 0 });
   }
 
   /** Marks the container as deleted, so that requests in flight cannot write to it. */

@@ -32,12 +32,13 @@ async function fetchAlone(
   const readStart = cache.beginRead();
   const row = await tables.get(containerRef(account, name));
   if (row === undefined) return undefined;
-  const container = decodeContainer(account, row);
-  const deleting = isDeleting(row);
+  const known = cache.findDecoded(account, name, row.version);
+  const container = known ?? decodeContainer(account, row);
+  const deleting = known === undefined && isDeleting(row);
   shardMaps.learn(container, readStart);
   // A crashed deletion's mark must not hide the container, so it is returned but not cached. The
   // next write or deletion resolves the mark.
-  if (!deleting) cache.remember(container, readStart);
+  if (!deleting) cache.remember(container, readStart, row.version);
   return { container, readStart, deleting };
 }
 
