@@ -33,12 +33,17 @@ const prepare = `cd "$folder"
   chattr +i .
   sync .`;
 
+/** Also empties the journal, which a snapshot would have to replay into memory. */
+const freeze = 'fsfreeze --freeze "$folder" || true; fsfreeze --unfreeze "$folder"';
+
 export class ShareMount {
   private readonly device: ExportDevice;
   private readonly folder: string;
   private isFresh = false;
   /** Those that the check before the mount has left. */
   private oldErrors = 0;
+  private flushed: Promise<unknown> = Promise.resolve();
+  private nextFlush: Promise<void> | undefined;
 
   constructor({ state, folder }: Record<'state' | 'folder', string>, clock: Clock) {
     this.device = new ExportDevice(state, clock);
@@ -113,11 +118,19 @@ export class ShareMount {
     }
   }
 
-  /** Also empties the journal, which a snapshot would have to replay into memory. */
+  /**
+   * Stores the changes that were cached at the call. A device that is dead or whose cloud is full
+   * can store none, and must not keep the stored files from being backed up.
+   */
   async flush(): Promise<void> {
-    const script = 'fsfreeze --freeze "$folder" || true; fsfreeze --unfreeze "$folder"';
-    if (mountedDevice(this.folder) !== undefined)
-      await runScript(script, { ...waiting, env: { folder: this.folder } });
+    if (mountedDevice(this.folder) === undefined || !this.isAttached || this.device.isFull) return;
+    // One freeze at a time, since a second would thaw the first. Those who wait share the next.
+    this.nextFlush ??= this.flushed.then(async () => {
+      this.nextFlush = undefined;
+      await runScript(freeze, { ...waiting, env: { folder: this.folder } });
+    });
+    this.flushed = Promise.allSettled([this.nextFlush]);
+    await this.nextFlush;
   }
 
   /** Fails all waiting and later I/O. */

@@ -69,6 +69,11 @@ export class ExportDevice {
     return !this.hasDaemons || hasFailed(this.link.status);
   }
 
+  /** Whether its writes wait for space in the cloud. */
+  get isFull(): boolean {
+    return this.link.status?.condition === 'full';
+  }
+
   /** Why the device's I/O waits or fails, as a clause. This does not touch the device. */
   get problem(): string | undefined {
     if (!this.hasDaemons) return 'its helper processes have ended';

@@ -1,11 +1,11 @@
 /** The share server of this machine. Its code is loaded by the first plan that has a share. */
 import { hash } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
-import { renderAddress, unlessLate } from '#common';
+import { renderAddress } from '#common';
 import type { ShareServers } from '#common/share-plan';
 import type { ClientConnection } from '#membership/members/member-interfaces';
 import { addressOf, isWildcard } from '#membership/ports';
-import type { Login, Place, ShareServer } from '#shares';
+import type { Login, Place, ShareCache, ShareServer } from '#shares';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
@@ -13,13 +13,13 @@ import type { DataPlaneParts } from '../parts.ts';
 
 type Parts = DataPlaneParts & Objects & { readonly gateway: Gateway };
 
-const flushMs = 20_000;
+const holderPrefix = 'share on ';
 
 export class LazyShares {
   /** On a member, its role says whether it serves: at a virtual IP, or at its own address. */
   memberPlace: (() => Promise<Partial<Place> | undefined>) | undefined;
-  /** The machines that may have cached changes of a share. */
-  caches = (): { flush(id: string): Promise<void> }[] => [this];
+  /** On a member, its role gives the caches of the other members. */
+  cacheOn = (_member: string): (ShareCache & { isReachable: boolean }) | undefined => undefined;
   readonly calls: ShareServers;
   private readonly parts: Parts;
   private readonly context: ServerContext;
@@ -42,13 +42,15 @@ export class LazyShares {
       },
     };
     const { volumes } = parts.gateway;
-    // The copy is made in any case, since the share's server may be down.
     volumes.beforeCopy = async (id) => {
       if (!(await volumes.attachments.list(id)).some((one) => one.id === id)) return;
-      const warn = (err: unknown) =>
-        context.log.warn({ err, volume: id }, 'the copy of a share may lack unsynced changes');
-      const flushing = Promise.all(this.caches().map((one) => one.flush(id).catch(warn)));
-      await unlessLate(context.clock, flushMs, flushing);
+      const { holders } = await volumes.holding(id);
+      const { flushForCopy } = await import('#shares');
+      const others = holders.flatMap(({ host, isConnected }) => {
+        const cache = this.cacheOn(host.slice(holderPrefix.length));
+        return cache && (isConnected || cache.isReachable) ? cache : [];
+      });
+      await flushForCopy(id, [this, ...others], context.clock);
     };
   }
 
@@ -109,7 +111,7 @@ export class LazyShares {
     const { volumes, socketPath } = this.parts.gateway;
     const { host, port } = addressOf(this.parts.baseAddress, 'nbd');
     const gateway = renderAddress({ host: isWildcard(host) ? '127.0.0.1' : host, port });
-    const holder = () => `share on ${this.machine}`;
+    const holder = () => holderPrefix + this.machine;
     const holdersOf = async (id: string) => (await volumes.holding(id)).holders;
     return {
       socketPath,
