@@ -19,6 +19,7 @@ export interface StoredAttachment {
   readonly mode: 'rw' | 'ro';
   readonly note: string;
   readonly snapshot?: string;
+  readonly record?: string;
   readonly createdUs: number;
 }
 

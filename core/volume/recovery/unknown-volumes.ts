@@ -5,9 +5,12 @@
 
 import { Failure } from '#common';
 import type { Adoption, Difference } from '#core/operations';
+import type { Tx } from '../database.ts';
 import { findMirrorDifference } from '../mirrors/mirror-rules.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { blankVolumeColumns, findRow, newRowColumns } from '../rows.ts';
+import { findFreeSlot, resumeShare } from '../shares/share-rules.ts';
+import { type StoredShare, storedShareIn } from '../shares/stored-share.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
@@ -27,7 +30,9 @@ export async function findUnknownVolume(
 ): Promise<Difference | undefined> {
   const { id, name, sizeBytes, project: projectId } = stored;
   if ((await findRow(comparison.core.db, 'volume', id)) !== undefined) return undefined;
-  const [attachment] = await comparison.store.listAttachments(id);
+  const attachments = await comparison.store.listAttachments(id);
+  const share = storedShareIn(attachments.find((one) => one.id === id) ?? {});
+  const [attachment] = attachments;
   const attached = attachment === undefined ? '' : `; attached: ${JSON.stringify(attachment.note)}`;
   const isUsable = stored.state === 'ready' && !stored.sealed;
   return {
@@ -35,21 +40,23 @@ export async function findUnknownVolume(
     id,
     projectId,
     kind: 'unknown',
-    detail: `${quotedNamePrefix(name === id ? null : name)}(${gibOf(sizeBytes)} GiB) is in the storage but not in the database${attached}`,
+    detail: `${quotedNamePrefix(name === id ? null : name)}(${gibOf(sizeBytes)} GiB) is in the storage but not in the database${share ? `; it holds the share ${share.name}` : attached}`,
     repair: (await findMirrorDifference(comparison.core, id))?.repair,
-    adopt: isUsable ? (adoption) => adoptVolume(comparison, stored, adoption) : undefined,
+    adopt: isUsable
+      ? (adoption) => adoptVolume(comparison, { ...stored, share }, adoption)
+      : undefined,
     delete: () => deleteVolume(comparison, stored),
   };
 }
 
 async function adoptVolume(
   comparison: Comparison,
-  stored: StoredVolume,
+  stored: StoredVolume & { readonly share: StoredShare | undefined },
   { projectId = stored.project, userId }: Adoption,
 ): Promise<string> {
   const { core } = comparison;
   await requireProject(core, projectId);
-  const { id } = stored;
+  const { id, share } = stored;
   const keyId = stored.encryption?.keyId ?? null;
   const type = await typeFor(core, projectId, keyId);
   const row: VolumeRow = {
@@ -70,11 +77,20 @@ async function adoptVolume(
   await recoverVolumeKey(comparison, row);
   await core.changeOf(projectId, async (transaction) => {
     await countExisting(core, transaction, projectId, id, volumeAmounts(type.name, row.size_gib));
-    await transaction.insertInto('volume').values(row).execute();
+    const adopted = share ? await asShare(transaction, row, share) : row;
+    await transaction.insertInto('volume').values(adopted).execute();
+    await resumeShare(transaction, adopted);
     await recordVolumeUsage(core, transaction, 'volume', id);
   });
+  if (share) core.shares.wake();
   if (projectId !== stored.project) await core.engine.change(id, { project: projectId });
   return `added to project ${projectId} with type ${JSON.stringify(type.name)}`;
+}
+
+async function asShare(transaction: Tx, row: VolumeRow, { name, ...terms }: StoredShare) {
+  const slot = await findFreeSlot(transaction, terms.slot);
+  const share_json = JSON.stringify({ ...terms, slot });
+  return { ...row, name, multiattach: 0, share_name: name, share_json };
 }
 
 /** The engine refuses while a client has the volume open. */

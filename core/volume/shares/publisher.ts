@@ -9,8 +9,7 @@ import {
   type WorkObservers,
 } from '#common';
 import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
-import type { Db, Tx } from '../database.ts';
-import type { VolumeEngine } from '../engine.ts';
+import type { Db } from '../database.ts';
 import {
   isDiscarded,
   isStopped,
@@ -19,19 +18,18 @@ import {
   type ShareRow,
   termsOf,
 } from './share-rules.ts';
+import { reconcileShare, type ShareStores } from './stored-share.ts';
 
 export interface ShareAccess extends ShareServers {
   readonly smbPort: number;
   readonly nfsPort: number;
 }
 
-interface PublisherParts {
+interface PublisherParts extends ShareStores {
   readonly db: Db;
-  readonly engine: VolumeEngine;
   readonly clock: Clock;
   readonly log: Logger;
   readonly observers: WorkObservers;
-  change(work: (transaction: Tx) => Promise<void>): Promise<void>;
 }
 
 /** Each is a mount with two small processes. */
@@ -44,6 +42,8 @@ export class SharePublisher {
   reports: readonly ShareReport[] = [];
   readonly access: ShareAccess;
   private readonly core: PublisherParts;
+  /** The terms of each share when they last agreed with the storage. */
+  private readonly reconciled = new Map<string, string>();
   private job: WakeableJob | undefined;
   private last: Promise<unknown> = Promise.resolve();
   private planned = 0;
@@ -76,13 +76,18 @@ export class SharePublisher {
     return next;
   }
 
+  /** Returns when the share's row has any newer terms of the storage. */
+  async reconcile(id: string): Promise<void> {
+    if (!this.reconciled.has(id)) await this.publish();
+  }
+
   async close(): Promise<void> {
     this.isClosed = true;
     await this.job?.stop();
   }
 
   private async send(): Promise<void> {
-    const { db, engine, clock } = this.core;
+    const { db, clock } = this.core;
     const hasLapsed = (row: ShareRow) =>
       row.operation_id === null && clock.nowUs() > (termsOf(row).stoppedUs ?? Infinity) + stopUs;
     const all = (await listShareRows(db)).filter((row) => !isDiscarded(row));
@@ -95,17 +100,29 @@ export class SharePublisher {
     const served = this.reports.flatMap(({ shares }) => shares).filter((one) => one.revision);
     const plan: PlannedShare[] = [];
     for (const row of rows) {
-      const { id } = row;
-      // No machine creates the attachment, so one with an old plan cannot take a deleted share.
-      if (!served.some((one) => one.id === id))
-        await engine.attach({ id, volume: id, note: 'share' }).catch((error: unknown) => {
-          // As while it is being restored. Its server reports that, and the other shares go on.
-          if (!isFailure(error) || error.kind === 'bug') throw error;
-        });
-      plan.push(await this.planOf(row));
+      const isSettled =
+        served.some(({ id }) => id === row.id) && this.reconciled.get(row.id) === row.share_json;
+      plan.push(await this.planOf(isSettled ? row : await this.reconciledRow(row)));
     }
+    for (const id of this.reconciled.keys())
+      if (!all.some((row) => row.id === id)) this.reconciled.delete(id);
     this.planned = all.length;
     this.reports = await this.access.serve(plan);
+  }
+
+  /** No machine creates the attachment, so one with an old plan cannot take a deleted share. */
+  private async reconciledRow(row: ShareRow): Promise<ShareRow> {
+    try {
+      const present = await reconcileShare(this.core, row);
+      this.reconciled.set(row.id, present.share_json);
+      return present;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      // The row may admit networks that were removed, so the machines keep their plan.
+      if (error.kind === 'unreachable' && !this.reconciled.has(row.id)) throw error;
+      // As while it is being restored. Its server reports that, and the other shares go on.
+      return row;
+    }
   }
 
   private async planOf(row: ShareRow): Promise<PlannedShare> {

@@ -25,10 +25,10 @@ import { refuseTakenName } from '../unique-names.ts';
 import { ignoreMissingResource } from '../workflows/missing.ts';
 import {
   changeTerms,
+  findFreeSlot,
   findShareNamed,
   isDiscarded,
   isShare,
-  listShareRows,
   type ShareRow,
   type ShareTerms,
   termsOf,
@@ -50,8 +50,6 @@ export interface NewShare extends ShareChange {
   readonly encrypted?: boolean | undefined;
 }
 
-/** Each has an NFS port, and about 100 MB of daemons. */
-const sharesMax = 100;
 const releaseMs = 20_000;
 
 export async function getShareRow(db: Db | Tx, idOrName: string): Promise<ShareRow> {
@@ -107,22 +105,20 @@ export async function createShare(core: VolumeCore, by: Requester, spec: NewShar
   return id;
 }
 
-/** Returns the first free slot. A deleted share keeps its own while it can be restored. */
+/** Returns the new share's slot. */
 async function admit(transaction: Tx, name: string): Promise<number> {
   if ((await findShareNamed(transaction, name)) !== undefined)
     throw volumeFailure('refused-conflict', {
       why: `A share named ${name} already exists, in this or another project. Choose another name.`,
     });
-  const taken = new Set((await listShareRows(transaction)).map((row) => termsOf(row).slot));
-  for (let slot = 0; slot < sharesMax; slot++) if (!taken.has(slot)) return slot;
-  throw volumeFailure('over-quota', {
-    why: `The cloud has ${sharesMax} shares, which is the limit. Deleted ones count until they expire, or until: pileus volume delete ID --now`,
-  });
+  return await findFreeSlot(transaction);
 }
 
 export async function changeShare(core: VolumeCore, by: Requester, id: string, to: ShareChange) {
   const { networks, setSnapshots } = parsed(core, by, to);
   const { project_id: projectId } = await getShareRow(core.db, id);
+  // A restored row first takes the storage's terms, which would otherwise replace this change.
+  await core.shares.reconcile(id);
   const operationId = await core.changeOf(projectId, async (transaction) => {
     const volume = await getShareRow(transaction, id);
     const { size = volume.size_gib, smb = termsOf(volume).smb } = to;
@@ -151,7 +147,8 @@ export async function deleteShare(core: VolumeCore, by: Requester, id: string): 
       const row = await getShareRow(transaction, id);
       // A deletion that is refused must not disconnect the clients.
       if (isStopped) await refuseDeletion(core, transaction, row, { cascade: true, force: false });
-      await changeTerms(transaction, row, { stoppedUs: isStopped ? clock.nowUs() : undefined });
+      const stoppedUs = isStopped ? clock.nowUs() : undefined;
+      await changeTerms(transaction, row, { stoppedUs, isStored: undefined });
     });
   await stop(true);
   try {

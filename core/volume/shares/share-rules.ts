@@ -18,10 +18,14 @@ export interface ShareTerms {
   readonly networks: readonly string[];
   /** When its deletion began. No machine serves it meanwhile. */
   readonly stoppedUs?: number | undefined;
+  /** The storage has its attachment, with a copy of these terms (`stored-share.ts`). */
+  readonly isStored?: boolean | undefined;
 }
 
 export type ShareRow = VolumeRow & { readonly share_name: string; readonly share_json: string };
 
+/** Each has an NFS port, and about 100 MB of daemons. */
+const sharesMax = 100;
 const harmless = ['create', 'extend', 'backup', 'upload', 'rekey'].map((one) => `volume.${one}`);
 const deletions = ['volume.delete', 'volume.discard'];
 
@@ -70,7 +74,17 @@ export async function listShareRows(db: Db): Promise<ShareRow[]> {
   return rows.filter(isShare);
 }
 
-/** For a volume that is being restored, or whose deletion has not happened. */
+/** Prefers the `wanted` slot. A deleted share keeps its slot while it can be restored. */
+export async function findFreeSlot(transaction: Db, wanted = 0): Promise<number> {
+  const taken = new Set((await listShareRows(transaction)).map((row) => termsOf(row).slot));
+  const slot = [wanted, ...Array(sharesMax).keys()].find((one) => !taken.has(one));
+  if (slot !== undefined) return slot;
+  throw volumeFailure('over-quota', {
+    why: `The cloud has ${sharesMax} shares, which is the limit. Deleted ones count until they expire, or until: pileus volume delete ID --now`,
+  });
+}
+
+/** For a volume that is being restored or adopted, or whose deletion has not happened. */
 export async function resumeShare(transaction: Db, row: VolumeRow): Promise<void> {
   if (!isShare(row)) return;
   const named = await findRows(transaction, 'volume', { share_name: row.share_name });

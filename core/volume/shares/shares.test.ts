@@ -1,5 +1,7 @@
 /** The records of shares. No machine serves them here, so no holder protects their volumes. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, assert, beforeAll, expect, test } from 'vitest';
+import { updateRows } from '#core/state';
+import type { ComparisonParts } from '../recovery/comparison.ts';
 import type { VolumeTables } from '../tables.ts';
 import { projects, startVolumeCloud, type VolumeCloud } from '../testing/cloud.ts';
 import { getShareRow } from './share-changes.ts';
@@ -140,4 +142,53 @@ test('a deleted share frees its name, keeps its port, and can be restored', asyn
     status: 'starting',
     nfs: { port: first.nfs.port },
   });
+});
+
+/** Returns how to put the share's row back, as a restore of the database does. */
+async function backUpRow(id: string) {
+  const db = cloud.state.db.$extendTables<VolumeTables>();
+  // A creation sends the plan.
+  await create(`before-${id}`);
+  const { share_json, operation_id, operation_kind } = await getShareRow(db, id);
+  return async () => {
+    await create(`between-${id}`);
+    await updateRows(db, 'volume', { id }, { share_json, operation_id, operation_kind });
+    await create(`after-${id}`);
+    return (await ask(200, `GET /shares/${id}`)).body.share;
+  };
+}
+
+test('a restored database does not reopen a share to networks or to SMB', async () => {
+  const { id } = await create('narrowed', { networks: ['10.0.0.0/8'] });
+  const restore = await backUpRow(id);
+  await ask(200, `PUT /shares/${id}`, { share: { networks: ['10.1.0.0/16'], smb: false } });
+  expect(await restore()).toMatchObject({ smb: null, nfs: { networks: ['10.1.0.0/16'] } });
+  await ask(200, `PUT /shares/${id}`, { share: { smb: true } });
+  await create('widened');
+  expect((await ask(200, `GET /shares/${id}`)).body.share.smb).not.toBeNull();
+});
+
+test('a share that was deleted after the backup returns without NFS', async () => {
+  const { id } = await create('ended', { networks: ['10.0.0.0/8'] });
+  const restore = await backUpRow(id);
+  await ask(204, `DELETE /shares/${id}`);
+  expect((await restore()).nfs).toBeNull();
+});
+
+test('a share that is newer than the database is adopted as a share', async () => {
+  const { id, nfs } = await create('newer', { networks: ['10.0.0.0/8'], smb: false });
+  await create('newest');
+  const volume = cloud.engine.volumes.get(id);
+  assert(volume !== undefined);
+  const attachments = [...volume.attachments.values()];
+  const store = { listAttachments: async () => attachments.map((one) => ({ ...one, note: '' })) };
+  const restored = await startVolumeCloud({}, 'sqlite', { gateway: cloud.engine });
+  await using closing = new AsyncDisposableStack();
+  closing.defer(() => restored.close());
+  const parts = { store } as unknown as ComparisonParts;
+  const found = await restored.recovery.findUnknown(parts, { ...volume, createdUs: 0 });
+  expect(found?.detail).toContain('holds the share newer');
+  await found?.adopt?.({ userId: 'admin' });
+  const { share } = (await restored.call('member', 'GET', `/shares/${id}`)).body;
+  expect(share).toMatchObject({ name: 'newer', smb: null, nfs });
 });

@@ -34,6 +34,7 @@ export interface VolumeCloud {
   /** A test changes them as a restart with other settings would. */
   readonly listeners: ExportListeners;
   readonly credentials: BlockStorage['credentials'];
+  readonly recovery: BlockStorage['recovery'];
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
@@ -217,6 +218,7 @@ export async function startVolumeCloud(
     scheduler: made.scheduler,
     keptData: made.keptData,
     credentials: made.credentials,
+    recovery: made.recovery,
     mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };

@@ -92,6 +92,7 @@ export async function startSimulatedCloud(
     mirrors: storage.mirrors,
     scheduler: storage.scheduler,
     credentials: storage.credentials,
+    recovery: storage.recovery,
     keptData: storage.keptData,
     call: async (token, method, path, body, version = '3.0') => {
       const { status, text } = await server.callFor({
