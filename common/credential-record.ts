@@ -31,6 +31,8 @@ export const CredentialRecord = Type.Object({
   createdAtMs: Type.Optional(Type.Number()),
   expiresAtMs: Type.Optional(Type.Number()),
   suspendedBy: Type.Optional(Type.Enum(['holder', 'administrator'])),
+  /** The secret is known only to the cloud's own server of a share. */
+  share: Type.Optional(Type.Object({})),
 });
 export type CredentialRecord = Static<typeof CredentialRecord>;
 

@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { freePortBase, launcher, run, runOk, TestCloud } from '../support/cloud.ts';
@@ -196,6 +197,33 @@ test('an open session ends with its key, user or role, and others stay', async (
   expect(await bystander.list()).toContain('blocks of');
 });
 
+test('a disabled project reaches no share, and loses no unsynced file', async () => {
+  const { endpoints, admin } = cloud.info;
+  const { project_id: project } = await json('share show docs');
+  const { s3 } = await json('user create bob --s3 --project office');
+  const bob = `${s3.access_key}%${s3.secret_key}`;
+  const enable = async (enabled: boolean) => {
+    const login = await fetch(endpoints.swift_auth_v1, {
+      headers: { 'x-auth-user': 'admin:admin', 'x-auth-key': admin.password },
+    });
+    const token = String(login.headers.get('x-auth-token'));
+    const answer = await fetch(`${endpoints.identity}/projects/${project}`, {
+      method: 'PATCH',
+      headers: { 'x-auth-token': token, 'content-type': 'application/json' },
+      body: JSON.stringify({ project: { enabled } }),
+    });
+    expect(answer.status).toBe(200);
+  };
+  await sees(() => smb(bob, 'put new cached'), 'putting file');
+  await enable(false);
+  await sees(() => smb(bob, 'ls'), 'NT_STATUS_LOGON_FAILURE');
+  await until(async () => (await nfs('nfs-ls', docs.nfs.port, 'docs')).code !== 0);
+  // This mounts the share again, for which it must store its cache and connect.
+  expect(await json('share set docs --nfs none')).toMatchObject({ status: 'available' });
+  await enable(true);
+  await sees(() => smb(bob, 'get cached -'), 'new text');
+});
+
 test("the tenants' file creates and changes a share, and an export describes it", async () => {
   const apply = (fields: string) => {
     fs.writeFileSync(
@@ -247,7 +275,7 @@ test('the CSI driver answers ReadWriteMany with a share', async () => {
 
 test('a clone of a share is an ordinary volume, and has unsynced changes', async () => {
   await smb(logins.admin, 'put new cloned', 'team');
-  await json('volume clone team copy');
+  await Promise.all(['clone team copy', 'snapshot team'].map((one) => json(`volume ${one}`)));
   const folder = join(cwd, 'copy');
   // Other tests' mount namespaces must not keep it in use.
   const script = `./pileus volume mount copy ${folder}; cat copy/files/{plan.txt,cloned}; ./pileus volume unmount ${folder}`;

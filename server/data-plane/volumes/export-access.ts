@@ -20,8 +20,10 @@ export function exportAccess(
   const { log, clock } = context;
   const directory = { ...authenticator, isProjectOpen: wasProjectOpen };
   const stateOf = async (project: string, text: string | undefined) => {
-    if ((await decideExport(directory, project)).effect !== 'allow') return 'project-disabled';
     const record = parseRecord(text);
+    // A share's server refuses the clients itself, and must still store what they have written.
+    if (record.share !== undefined) return 'active';
+    if ((await decideExport(directory, project)).effect !== 'allow') return 'project-disabled';
     const { state } = await checkChain(record, {
       nowMs: clock.latestUs() / 1000,
       findHolder: async (parent) => {
