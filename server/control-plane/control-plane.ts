@@ -26,7 +26,7 @@ import type { ServerContext } from '../process/context.ts';
 import { AdminAccess } from './admin-access.ts';
 import { accessCalls } from './calls/access-calls.ts';
 import { bucketCalls } from './calls/bucket-calls.ts';
-import { credentialCalls } from './calls/credential-calls.ts';
+import { type CredentialPeer, credentialCalls, credentialPeer } from './calls/credential-calls.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
@@ -44,7 +44,7 @@ import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { revocationLogOf, unlessStorageFails } from './recovery/follow-revocations.ts';
 import { formerProjects } from './recovery/former-projects.ts';
-import { openRegionCalls } from './regions.ts';
+import { openRegionCalls, serviceLink } from './regions.ts';
 import { serviceProject } from './service-project.ts';
 import { isEnabled } from './services/service-table.ts';
 import { Services } from './services/services.ts';
@@ -169,7 +169,11 @@ export async function openServices(
   const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
   const isRestored = parts.folder.files.existsSync(restoreMarkerPath(parts.folder));
-  const regionCalls = await openRegionCalls({ identity, data, isRestored, mirrors }, opened);
+  const holders = { identity, admin, objects, volumes: () => services.get('volume').credentials };
+  const regionCalls = await openRegionCalls(
+    { identity, data, isRestored, mirrors, credentials: credentialPeer(holders) },
+    opened,
+  );
   await services.open();
   // Written before `up` returns, since the next command that users type reads these files.
   await access.write();
@@ -189,12 +193,9 @@ export async function openServices(
         websiteUrls({ baseAddress, settings: context.settings, objects }, bucket, endpoint),
     ),
     ...accessCalls({ identity, admin, objects }),
-    ...credentialCalls({
-      identity,
-      admin,
-      objects,
-      volumes: () => services.get('volume').credentials,
-    }),
+    ...credentialCalls(holders, (region) =>
+      serviceLink<CredentialPeer>(data, 'credentials').peer(region, true),
+    ),
     ...quotaCalls({ identity, quotas: core.quotas, objects }),
     ...tenantCalls({ identity, admin, quotas: core.quotas, objects }),
     ...operationCalls(core),

@@ -8,12 +8,14 @@ import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { LinkCalls, PeerCalls, ProjectCalls } from '../interfaces/region-calls.ts';
 import { dispatch } from '../operator/dispatch.ts';
+import type { CredentialPeer } from './calls/credential-calls.ts';
 
 export interface RegionCallsParts {
   readonly identity: Identity;
   readonly data: Pick<DataPlane, 'calls'>;
   /** This is the first start after `pileus backup restore`. */
   readonly isRestored: boolean;
+  readonly credentials: CredentialPeer;
   mirrors(): Promise<VolumeMirrors>;
 }
 
@@ -24,7 +26,7 @@ interface ServiceLink<Calls> extends Omit<LinkCalls, 'callPeer'> {
 /** The region link, restricted to one service. */
 export function serviceLink<Calls extends object>(
   data: RegionCallsParts['data'],
-  service: 'identity' | 'mirrors',
+  service: 'identity' | 'mirrors' | 'credentials',
 ): ServiceLink<Calls> {
   const { view, witness, moveHome, callPeer } = remoteCalls<LinkCalls>('link', (call) =>
     dispatch(data.calls, 'to-regions', call),
@@ -38,7 +40,7 @@ export function serviceLink<Calls extends object>(
 }
 
 export async function openRegionCalls(
-  { identity, data, isRestored, mirrors }: RegionCallsParts,
+  { identity, data, isRestored, credentials, mirrors }: RegionCallsParts,
   opened: AsyncDisposableStack,
 ): Promise<Handlers<'to-control-plane'>> {
   const replication = onceSuccessful(async (): Promise<IdentityReplication> => {
@@ -48,8 +50,11 @@ export async function openRegionCalls(
   });
   if (identity.isJoined()) await replication();
   const peer: PeerCalls = {
-    answer: async (from, call) =>
-      invoke((call.service === 'mirrors' ? await mirrors() : await replication()).peer(from), call),
+    answer: async (from, call) => {
+      if (call.service === 'credentials') return await invoke(credentials, call);
+      const service = call.service === 'mirrors' ? await mirrors() : await replication();
+      return await invoke(service.peer(from), call);
+    },
     identityLag: async () =>
       (await (await replication()).lag()).map((lag) => ({
         ...lag,

@@ -41,6 +41,7 @@ const described: Partial<Record<CallName, string>> = {
   'user-key-suspend': 'suspend access key',
   'user-key-resume': 'resume access key',
   'credential-hand-over': 'hand over credentials',
+  'credential-peer-hand-over': 'hand over credentials',
   'credential-link-end': 'end share link',
   'credential-link-create': 'create share link',
   'user-rotate-admin': 'rotate credentials of administrator',
@@ -176,7 +177,7 @@ function subjectOf(name: CallName, args: Readonly<Record<string, unknown>>, resu
 
 /** The credentials that a call has created or moved, which its arguments do not name. */
 function credentialsIn(name: CallName, result: unknown): string[][] {
-  if (name === 'credential-hand-over' && Array.isArray(result))
+  if (name.endsWith('-hand-over') && Array.isArray(result))
     return detailsOf(
       'ids',
       result.map(({ id }) => id),
@@ -188,7 +189,7 @@ function credentialsIn(name: CallName, result: unknown): string[][] {
 
 /** `pileus apply` changes the same resources as the other commands. */
 function typeOf(name: CallName, args: object): string | undefined {
-  if (name === 'credential-hand-over') return 'user';
+  if (name.endsWith('-hand-over')) return 'user';
   if (!name.startsWith('tenant-')) return name.split('-', 1)[0];
   return 'container' in args ? 'bucket' : name === 'tenant-project-create' ? 'project' : 'user';
 }

@@ -5,10 +5,11 @@ import type { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { withNbd } from '../../bench/nbd-client.ts';
-import { TestCloud } from '../support/cloud.ts';
+import { pileus, TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
+import { CredentialMaker, type Made, password } from './credential-kinds.ts';
 import { callIam, type Keys } from './iam-client.ts';
 import { bytesOf, md5, mib } from './test-data.ts';
 
@@ -18,11 +19,13 @@ interface Region {
 }
 
 const Bucket = 'shared';
+const role = 'member';
 const clouds: TestCloud[] = [];
 let paris: Region;
 let oslo: Region;
 let parisS3: S3;
 let osloS3: S3;
+let maker: CredentialMaker | undefined;
 
 async function startRegion(name: string, settings: object): Promise<Region> {
   const text = JSON.stringify({
@@ -142,7 +145,33 @@ test('a volume is mirrored in the other region', async () => {
   expect(md5(await withNbd(uriAt(oslo), (disk) => disk.read(mib, mib)))).toBe(md5(data));
 });
 
+/** A new user of the project `lab`, with an export and a link in oslo. */
+async function holderInOslo(name: string): Promise<readonly [Made, Made]> {
+  const user = await paris.machine.call('user-create', { name, project: 'lab', password, role });
+  await replicate(paris);
+  const ids = { userId: user.id, projectId: user.project_id };
+  maker ??= new CredentialMaker(oslo.cloud.info, ids);
+  const login = await maker.logIn(ids);
+  return [await maker.kinds.export(login), await maker.kinds['share-link'](login)];
+}
+const working = (all: readonly Made[]) => Promise.all(all.map((one) => one.works()));
+
+test('a hand-over covers what the user holds in the other region', async () => {
+  const [disk, link] = await holderInOslo('cat');
+  expect(JSON.parse(await paris.cloud.pileus(['access', 'list', '--user', 'cat', '--json']))).toMatchObject(
+    [disk, link].map(({ id }) => ({ id, region: 'oslo' })),
+  );
+  await paris.cloud.pileus(['access', 'hand-over', 'cat', link.id, '--to-project']);
+  await paris.machine.call('user-create', { name: 'bob', project: 'lab', password, role });
+  await paris.cloud.pileus(['user', 'delete', 'cat', '--hand-over', 'bob']);
+  expect(await working([disk, link])).toEqual([true, true]);
+  await paris.cloud.pileus(['user', 'disable', 'bob']);
+  expect(await working([disk, link])).toEqual([false, true]);
+});
+
 test('a region serves while the other is down, which catches up when it returns', async () => {
+  const held = await holderInOslo('dan');
+  const deletion = ['user', 'delete', 'dan', '--hand-over-to-project'];
   oslo.cloud.killNine();
   await parisS3.putObject({ Bucket, Key: 'meanwhile', Body: 'accepted' });
   await until(async () =>
@@ -151,8 +180,12 @@ test('a region serves while the other is down, which catches up when it returns'
       { name: 'oslo', state: 'unreachable' },
     ]),
   );
+  const refused = await pileus([...deletion, '--data', paris.cloud.data]);
+  expect(refused.stderr).toMatch(/Region oslo did not answer.*was not deleted/s);
   await oslo.cloud.restart();
   await replicate(paris);
+  await paris.cloud.pileus(deletion);
+  expect(await working(held)).toEqual([true, true]);
   expect(String(await readObject(osloS3, { Bucket, Key: 'meanwhile' }))).toBe('accepted');
 });
 

@@ -5,6 +5,13 @@ import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
+import {
+  confirmRegions,
+  type Gathered,
+  handOverEverywhere,
+  listElsewhere,
+  refuseSilent,
+} from './regions.ts';
 
 interface ListOptions extends OutputOptions {
   readonly project?: string;
@@ -48,8 +55,11 @@ function listCommand(): Command {
     if ((project ?? container ?? volume ?? user) === undefined)
       command.error('error: specify --project, --bucket, --volume or --user');
     const args = { project, container, volume, user };
-    const all = await call(folderOf(options), 'credential-list', args);
+    const here = await call(folderOf(options), 'credential-list', args);
+    const there = user === undefined ? undefined : await listElsewhere(folderOf(options), user);
+    const all = [...here, ...(there?.views ?? [])];
     print(options.json === true ? all : renderCredentials(all));
+    if (there) refuseSilent(there, 'The list is incomplete. See `pileus region status`');
   });
 }
 
@@ -63,8 +73,13 @@ function handOverCommand(): Command {
     if (options.to === undefined && options.toProject !== true)
       command.error('error: specify --to <user> or --to-project');
     const args = { name: user, to: options.to, ...(ids.length > 0 && { ids }) };
-    const moved = await call(folderOf(options), 'credential-hand-over', args);
-    print(options.json === true ? moved : renderHandOver(user, moved));
+    const moved = await handOverEverywhere(folderOf(options), args);
+    print(options.json === true ? moved.views : renderHandOver(user, moved));
+    refuseSilent(
+      moved,
+      'Nothing was handed over there. Repeat the command when the region answers',
+    );
+    if (moved.views.some(({ kind }) => kind === 's3-key')) await confirmRegions(folderOf(options));
   });
 }
 
@@ -76,9 +91,9 @@ const endCommand = (): Command =>
       print(options.json === true ? link : printableLine(`Ended the link to ${scopeOf(link)}.`));
     });
 
-export const renderHandOver = (user: string, moved: readonly CredentialView[]): string =>
+export const renderHandOver = (user: string, { views: moved, silent }: Gathered): string =>
   moved.length === 0
-    ? printableLine(`${user} holds nothing to hand over.`)
+    ? printableLine(`${user} holds nothing to hand over${silent.size > 0 ? ' here' : ''}.`)
     : `${printableLine(`Handed over, with the secrets that ${user} may know:`)}\n${renderCredentials(moved)}`;
 
 function scopeOf({ project, bucket, object, volume }: CredentialView): string {
@@ -102,7 +117,9 @@ export const renderCredentials = (all: readonly CredentialView[]): string =>
   renderTable(
     ['kind', 'name', 'holder', 'scope', 'state', 'expires', 'last used', 'id'],
     all.map((one) => [
-      ...[one.kind, one.name ?? '-', holderOf(one), scopeOf(one), stateOf(one)],
+      ...[one.kind, one.name ?? '-', holderOf(one)],
+      scopeOf(one) + (one.region === undefined ? '' : ` in region ${one.region}`),
+      stateOf(one),
       ...[one.expires_at, one.last_used_at].map((time) => (time ? `${time.slice(0, 16)}Z` : '-')),
       one.id,
     ]),

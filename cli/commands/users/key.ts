@@ -14,7 +14,7 @@ import {
 } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderFields, renderTable } from '../table.ts';
-import { confirmRegions } from './ending.ts';
+import { confirmRegions } from './regions.ts';
 
 export interface CreateOptions extends OutputOptions {
   readonly project?: string;

@@ -6,8 +6,8 @@ import { Failure, isFailure, messageOf } from '#common/failure';
 import type { UserKey } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { expiryArgument, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
-import { confirmRegions } from './ending.ts';
 import { type CreateOptions, ofUser, renderKeys, switchKey } from './key.ts';
+import { confirmRegions } from './regions.ts';
 
 async function add(name: string, path: string, options: CreateOptions): Promise<void> {
   const read = () => readFileSync(path === '-' ? 0 : path, 'utf8');

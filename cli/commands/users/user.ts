@@ -21,7 +21,8 @@ import {
 } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
 import { renderClients } from './client-configurations.ts';
-import { confirmRegions, withEnding } from './ending.ts';
+import { withEnding } from './ending.ts';
+import { confirmRegions } from './regions.ts';
 import { keyCommand, renderKeys } from './key.ts';
 import { sshKeyCommand } from './ssh-key.ts';
 import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';

@@ -35,9 +35,12 @@ export interface CredentialView {
   readonly readers: readonly string[];
   /** All members of the project could read the credential's secret. */
   readonly is_known_to_project: boolean;
+  /** Set if another joined region stores the credential. */
+  readonly region?: string;
 }
 
 const id = text(1_024);
+const handOver = { name, to: optional(name), ids: optional(Type.Array(id, { maxItems: 1_000 })) };
 
 export const credentialCallTable = {
   /**
@@ -52,11 +55,16 @@ export const credentialCallTable = {
   /**
    * Without `to`, the project becomes the holder. Without `ids`, the call moves no keys or offers.
    */
-  'credential-hand-over': takes({
-    name,
-    to: optional(name),
-    ids: optional(Type.Array(id, { maxItems: 1_000 })),
-  }).returns<readonly CredentialView[]>(),
+  'credential-hand-over': takes(handOver).returns<readonly CredentialView[]>(),
+  /**
+   * The exports, links, temporary URL keys and transfer offers that a user holds in another joined
+   * region. All regions share the other kinds.
+   */
+  'credential-peer-list': takes({ region: name, user: name }).returns<readonly CredentialView[]>(),
+  /** `credential-hand-over` in another joined region. */
+  'credential-peer-hand-over': takes({ region: name, ...handOver }).returns<
+    readonly CredentialView[]
+  >(),
   'credential-link-create': takes({
     project: name,
     container: text(256),

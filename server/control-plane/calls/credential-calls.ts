@@ -18,16 +18,53 @@ export interface CredentialParts extends BucketCallParts {
 }
 
 /**
+ * What a joined region answers. Users are given by ID, since their names differ by region. Release
+ * 0.7 passes these calls to identity, whose calls must therefore have other names.
+ */
+export interface CredentialPeer {
+  listCredentials(user: string): Promise<readonly CredentialView[]>;
+  /** Ignores the IDs that the region does not have. */
+  handOverCredentials(args: CallArguments<'credential-hand-over'>): Promise<readonly CredentialView[]>;
+}
+
+/**
  * The kinds that other people depend on. A hand-over therefore moves these kinds, unless it names
  * credentials.
  */
 const lasting: readonly CredentialKind[] = ['export', 'temporary-url-key', 'share-link'];
 
-export function credentialCalls(parts: CredentialParts): Handlers<'credential-'> {
+export function credentialPeer(parts: CredentialParts): CredentialPeer {
+  const regional = async (user: string) =>
+    (await ofUser(parts, user)).filter(({ kind, volume }) => volume ?? lasting.includes(kind));
+  return {
+    listCredentials: async (user) => await viewsOf(parts, await regional(user)),
+    handOverCredentials: async ({ ids, ...users }) => {
+      if (ids === undefined) return await handOver(parts, users);
+      const held = (await regional(users.name)).filter(
+        ({ id, record }) => ids.includes(id) && record.parent?.userId === users.name,
+      );
+      return await handOver(parts, { ...users, ids: held.map(({ id }) => id) });
+    },
+  };
+}
+
+export function credentialCalls(
+  parts: CredentialParts,
+  peer: (region: string) => CredentialPeer,
+): Handlers<'credential-'> {
   const { links } = parts.objects;
+  const idOf = async (user: string) => (await parts.identity.operator.get('user', user)).id;
+  const inRegion = (region: string, views: readonly CredentialView[]) =>
+    views.map((view) => ({ ...view, region }));
   return {
     'credential-list': async (args) => await viewsOf(parts, await list(parts, args)),
     'credential-hand-over': (args) => handOver(parts, args),
+    'credential-peer-list': async ({ region, user }) =>
+      inRegion(region, await peer(region).listCredentials(await idOf(user))),
+    'credential-peer-hand-over': async ({ region, name, to, ids }) => {
+      const users = { name: await idOf(name), ...(to !== undefined && { to: await idOf(to) }) };
+      return inRegion(region, await peer(region).handOverCredentials({ ...users, ...(ids && { ids }) }));
+    },
     'credential-link-create': async ({ object, expiresAtMs, ...named }) => {
       const { account, container } = await findAuthorized(parts, named, 'share');
       const { token } = named.requester;
