@@ -7,6 +7,7 @@
  * 4. Make the changes, in the order of `plan/order.ts`: access narrows before it widens.
  */
 import { Failure, isFailure } from '#common/failure';
+import { refuseUnconfirmed } from '#core/control/calls/confirm-regions';
 import { parseCode } from '../commands/buckets/erasure.ts';
 import { print } from '../commands/options.ts';
 import { printableLine } from '../commands/printable.ts';
@@ -51,8 +52,15 @@ export async function applyFile(file: TenantsFile, connection: Connection, optio
     print(
       `\n${applies ? 'Made' : 'A run without --dry-run would make'} ${counted(changes.length, 'change')}.`,
     );
+  if (applies && changes.some(revokes))
+    refuseUnconfirmed(await connection.call('region-behind-list', {}));
   return changes.length;
 }
+
+/** Joined regions share these kinds. */
+const revokes = ({ kind, steps }: Change): boolean =>
+  ['user', 'policy', 'role', 'grant', 'key'].includes(kind) &&
+  (steps.narrow ?? steps.pivot) !== undefined;
 
 export async function planFile(
   file: TenantsFile,

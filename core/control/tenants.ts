@@ -10,7 +10,7 @@ const route = routesFor<Caller>();
 const reads = [
   ...['tenant-project-list', 'tenant-bucket-list', 'tenant-user-show', 'tenant-volume-list'],
   ...['user-list', 'tenant-iam-list', 'forecast-code', 'target-list', 'target-compare'],
-  'share-list',
+  ...['share-list', 'region-behind-list'],
 ] as const satisfies readonly CallName[];
 
 /** None of these calls deletes a bucket or a volume. */

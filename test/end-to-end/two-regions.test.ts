@@ -158,9 +158,9 @@ const working = (all: readonly Made[]) => Promise.all(all.map((one) => one.works
 
 test('a hand-over covers what the user holds in the other region', async () => {
   const [disk, link] = await holderInOslo('cat');
-  expect(JSON.parse(await paris.cloud.pileus(['access', 'list', '--user', 'cat', '--json']))).toMatchObject(
-    [disk, link].map(({ id }) => ({ id, region: 'oslo' })),
-  );
+  expect(
+    JSON.parse(await paris.cloud.pileus(['access', 'list', '--user', 'cat', '--json'])),
+  ).toMatchObject([disk, link].map(({ id }) => ({ id, region: 'oslo' })));
   await paris.cloud.pileus(['access', 'hand-over', 'cat', link.id, '--to-project']);
   await paris.machine.call('user-create', { name: 'bob', project: 'lab', password, role });
   await paris.cloud.pileus(['user', 'delete', 'cat', '--hand-over', 'bob']);
@@ -182,6 +182,15 @@ test('a region serves while the other is down, which catches up when it returns'
   );
   const refused = await pileus([...deletion, '--data', paris.cloud.data]);
   expect(refused.stderr).toMatch(/Region oslo did not answer.*was not deleted/s);
+  const inParis = (input: string, ...words: string[]) =>
+    pileus([...words, '--data', paris.cloud.data], { input });
+  for (const { stderr } of [
+    await inParis('another password\n', 'user', 'password', 'bob'),
+    await inParis('', 'user', 'role', 'bob', 'reader', '--project', 'lab'),
+    await inParis('users: {bob: {roles: {lab: none}}}', 'apply', '-'),
+  ])
+    expect(stderr).toContain('has not reached region oslo');
+  await paris.cloud.pileus(['user', 'role', 'bob', 'member', '--project', 'lab']);
   await oslo.cloud.restart();
   await replicate(paris);
   await paris.cloud.pileus(deletion);

@@ -9,6 +9,7 @@ import { summaries } from '../../summaries.ts';
 import { forceOption } from '../disks/risk-options.ts';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printPages, renderFields } from '../table.ts';
+import { confirmRegions } from '../users/regions.ts';
 import { withAbilities } from './abilities.ts';
 import { accessCommand } from './access.ts';
 import { type BucketOptions, changesOf, withBucketOptions } from './bucket-options.ts';
@@ -251,9 +252,11 @@ function grantCommands(): Command[] {
   )
     .argument('<user>', 'name or id')
     .action(
-      showing(({ user, ...input }) =>
-        call(folderOf(input), 'bucket-revoke', { ...named(input), user }),
-      ),
+      withInput(async ({ user, ...input }: Input) => {
+        const bucket = await call(folderOf(input), 'bucket-revoke', { ...named(input), user });
+        print(input.json === true ? bucket : renderBucket(bucket));
+        await confirmRegions(folderOf(input));
+      }),
     );
   return [grant, revoke];
 }

@@ -22,8 +22,8 @@ import {
 import { printPages, renderFields } from '../table.ts';
 import { renderClients } from './client-configurations.ts';
 import { withEnding } from './ending.ts';
-import { confirmRegions } from './regions.ts';
 import { keyCommand, renderKeys } from './key.ts';
+import { confirmRegions } from './regions.ts';
 import { sshKeyCommand } from './ssh-key.ts';
 import { giveLogin, renderLogin, withNewFile } from './tenant-login.ts';
 import { totpCommand } from './totp.ts';
@@ -41,6 +41,13 @@ interface CreateOptions extends OutputOptions {
 
 const roles = ['admin', 'manager', 'member', 'reader'];
 const pageUsers = 500;
+
+const hasLostRole = (before: UserSummary, after: UserSummary): boolean =>
+  before.projects.some(({ name, role }) =>
+    after.projects.every(
+      (one) => one.name !== name || roles.indexOf(one.role) > roles.indexOf(role),
+    ),
+  );
 
 const examples = `
 Examples:
@@ -68,13 +75,14 @@ export function userCommand(): Command {
     .addArgument(new Argument('<role>').choices([...roles, 'none']))
     .requiredOption('--project <project>', 'name or id')
     .action(async (name: string, role: string, options: OutputOptions & { project: string }) => {
+      const before = await call(folderOf(options), 'user-show', { name });
       const user = await call(folderOf(options), 'user-role', {
         name,
         role,
         project: options.project,
       });
       print(options.json === true ? user : renderUser(user));
-      if (role === 'none') await confirmRegions(folderOf(options));
+      if (role === 'none' || hasLostRole(before, user)) await confirmRegions(folderOf(options));
     });
   const enable = ofUser('enable', 'enable a disabled user, with all that it holds').action(
     async (name: string, options: OutputOptions) => {
@@ -248,6 +256,7 @@ function passwordCommand(): Command {
         print(
           'The login still needs the second factor. If that is lost, see `pileus user totp reset`',
         );
+      await confirmRegions(folderOf(options));
     });
 }
 
@@ -261,5 +270,6 @@ function rotateCommand(): Command {
     const files = [folder.path('openrc'), folder.path('clouds.yaml')];
     const text = `The administrator's old password, S3 key and tokens are refused. Within seconds, ${files.join(' and ')} have the new credentials.`;
     print(options.json === true ? { files } : text);
+    await confirmRegions(folder);
   });
 }
