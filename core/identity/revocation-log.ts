@@ -145,7 +145,8 @@ class Replay {
 
   async user(id: string, [now]: readonly LoggedUser[]): Promise<void> {
     const row = await findRow(this.db, 'identity_user', { id });
-    if (row && now?.second_factor && (await reinstateEnrolment(this.db, row, now.second_factor)))
+    const rows = now?.second_factor;
+    if (row && rows && (await reinstateEnrolment(this.core, this.db, { user: row, rows })))
       this.note(id, 'keeps the second factor and the recovery codes as they were after the backup');
     if (row?.enabled !== 1 || now?.enabled === 1) return;
     await updateRows(this.db, 'identity_user', { id }, { enabled: 0 });

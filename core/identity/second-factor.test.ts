@@ -121,7 +121,7 @@ test('the password alone cannot change itself, which would lock the user out', a
   expect(await change(await logIn('gus', passcodeOf(secret)))).toBe(204);
 });
 
-test('neither an earlier token nor an application credential gains the factor', async () => {
+test('an enrolment ends earlier tokens but no delegation, and no program gains the factor', async () => {
   const { userId, projectId } = await create('joe');
   const tokenOf = (login: Awaited<ReturnType<typeof post>>) =>
     String(login.headers['x-subject-token']);
@@ -130,10 +130,13 @@ test('neither an earlier token nor an application credential gains the factor', 
     token: earlier,
     body: { application_credential: { name: 'robot', unrestricted: true } },
   });
+  const delegation = await cloud.identity.delegate(earlier);
   const { secret } = await enrol('joe');
+  expect(await cloud.identity.validateToken(earlier)).toBeUndefined();
+  expect(await cloud.identity.tokenOf(delegation)).toBeDefined();
   const [id, key] = ['id', 'secret'].map((one) => textAt(made, `application_credential.${one}`));
   const application_credential = { id, secret: key };
-  const robot = tokenOf(
+  const token = tokenOf(
     await post({ methods: ['application_credential'], application_credential }),
   );
   const list = (token: string) => call(cloud, 'GET', '/v3/credentials?type=totp', { token });
@@ -142,17 +145,15 @@ test('neither an earlier token nor an application credential gains the factor', 
   const path = `/v3/credentials/${textAt(own, 'credentials.0.id')}`;
   const credential = { type: 'totp', blob: 'GEZDGNBV', project_id: projectId };
   const user = { original_password: password, password: 'another passphrase' };
-  for (const token of [earlier, robot]) {
-    expect((await list(token)).body.credentials).toEqual([]);
-    const replies = [
-      await call(cloud, 'GET', path, { token }),
-      await call(cloud, 'PATCH', path, { token, body: { credential } }),
-      await call(cloud, 'DELETE', path, { token }),
-      await call(cloud, 'POST', '/v3/credentials', { token, body: { credential } }),
-      await call(cloud, 'POST', `/v3/users/${userId}/password`, { token, body: { user } }),
-    ];
-    expect(replies.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403]);
-  }
+  expect((await list(token)).body.credentials).toEqual([]);
+  const replies = [
+    await call(cloud, 'GET', path, { token }),
+    await call(cloud, 'PATCH', path, { token, body: { credential } }),
+    await call(cloud, 'DELETE', path, { token }),
+    await call(cloud, 'POST', '/v3/credentials', { token, body: { credential } }),
+    await call(cloud, 'POST', `/v3/users/${userId}/password`, { token, body: { user } }),
+  ];
+  expect(replies.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403]);
 });
 
 test('a restore neither removes a newer factor, nor brings back a used recovery code', async () => {
@@ -174,7 +175,9 @@ test('a restore neither removes a newer factor, nor brings back a used recovery 
   await log.store();
   // The database is now as it was before the enrolment.
   await cloud.identity.secondFactors.remove(userId);
+  const earlier = String((await byPassword('ida')).headers['x-subject-token']);
   await log.replay();
+  expect(await cloud.identity.validateToken(earlier)).toBeUndefined();
   expect((await byPassword('ida')).status).toBe(401);
   expect((await logIn('ida', used)).status).toBe(401);
   for (const passcode of [unused, passcodeOf(secret)])

@@ -8,6 +8,7 @@ import { isLocked } from '../api/http.ts';
 import { changeProject, currentSession, isOperator, logOut, outage } from '../api/session.ts';
 import { ActionButtons, Menu } from '../components/actions.tsx';
 import { Dialog, OpenDialogs } from '../components/dialog.tsx';
+import { newCodes } from '../components/factor-enrolment.tsx';
 import { LanguageSelect } from '../components/fields.tsx';
 import { Icon } from '../components/icon.tsx';
 import { LateFailures } from '../components/late-failures.tsx';
@@ -31,7 +32,7 @@ import { showShortcuts, useShortcuts } from './shortcuts.tsx';
 export function App() {
   if (currentSession.value === undefined)
     return outage.value === undefined ? <Toasts /> : <Outage cause={outage.value} />;
-  if (currentSession.value === null)
+  if (currentSession.value === null || newCodes.value !== undefined)
     return (
       <>
         <main class="entrance">

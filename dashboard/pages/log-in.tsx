@@ -5,7 +5,12 @@ import { useEffect } from 'preact/hooks';
 import { isLocked, Problem, sessionKey } from '../api/http.ts';
 import { offerFactor } from '../api/second-factor.ts';
 import { currentSession, logIn, type SignOn, signOns } from '../api/session.ts';
-import { type Enrolment, FactorEnrolment } from '../components/factor-enrolment.tsx';
+import {
+  type Enrolment,
+  FactorEnrolment,
+  newCodes,
+  RecoveryCodes,
+} from '../components/factor-enrolment.tsx';
 import { Field, FieldError, useFields } from '../components/fields.tsx';
 import { Form } from '../components/form.tsx';
 import { report } from '../components/toasts.tsx';
@@ -39,6 +44,7 @@ export function LogIn() {
     enrolment.value = undefined;
     needsPasscode.value = true;
   };
+  if (newCodes.value !== undefined) return <RecoveryCodes />;
   if (enrolment.value !== undefined)
     return (
       <div class="stack">

@@ -42,7 +42,10 @@ export class SecondFactors {
     return { secret, uri };
   }
 
-  /** Returns the recovery codes. */
+  /**
+   * Returns the recovery codes. The user's tokens end, as they needed only the password. The cutoff
+   * stays, so that stacks and alarms keep their delegations.
+   */
   async enrol(userId: string, secret: string): Promise<string[]> {
     const { core } = this;
     const codes = Array.from({ length: recoveryCodeCount }, () =>
@@ -60,6 +63,7 @@ export class SecondFactors {
         });
       }
       await setRules(transaction, user, rules);
+      await revokeTokens(core, transaction, userId);
     });
     return codes.map((code) => code.toLowerCase().replace(/.{4}(?=.)/g, '$&-'));
   }
@@ -118,6 +122,12 @@ export class SecondFactors {
   }
 }
 
+const revokeTokens = (core: IdentityCore, transaction: Tx, userId: string) =>
+  core.revoke(transaction, {
+    userId,
+    issuedBeforeUs: core.revocations.issueTimeUs(userId, core.clock),
+  });
+
 /** A code has 80 random bits, so a fast hash is enough. */
 const digestOf = (code: string): string => hash('sha256', code);
 
@@ -159,9 +169,9 @@ export async function findEnrolment(
  * enrolment.
  */
 export async function reinstateEnrolment(
+  core: IdentityCore,
   transaction: Tx,
-  user: UserRow,
-  rows: readonly CredentialRow[],
+  { user, rows }: { readonly user: UserRow; readonly rows: readonly CredentialRow[] },
 ): Promise<boolean> {
   const present = (await findEnrolment(transaction, user.id)) ?? [];
   const blobs = new Set(present.map((row) => row.sealed_blob));
@@ -169,5 +179,6 @@ export async function reinstateEnrolment(
   await deleteFactor(transaction, user.id);
   for (const row of rows) await insertRows(transaction, 'identity_credential', row);
   if (factorRulesOf(user).length === 0) await setRules(transaction, user, rules);
+  await revokeTokens(core, transaction, user.id);
   return true;
 }

@@ -51,6 +51,8 @@ export class DelegationTokens {
     const token = delegationTokenPrefix + digest;
     const nowUs = this.core.clock.latestUs();
     const { applicationCredentialId, trustId } = authorization;
+    // Read first, so that a cutoff after the check below covers this token.
+    const issuedAtUs = this.core.revocations.issueTimeUs(authorization.userId, this.core.clock);
     // A password change ends password logins, but not application credentials or trusts.
     const outlivesPassword = applicationCredentialId !== undefined || trustId !== undefined;
     if (!outlivesPassword && (await this.isCutOff(authorization))) return undefined;
@@ -58,9 +60,7 @@ export class DelegationTokens {
     this.lent.set(token, {
       standing: outlivesPassword ? withoutCutoff : authorization,
       auditId: digest.slice(0, 22),
-      issuedAtUs: outlivesPassword
-        ? this.core.revocations.issueTimeUs(authorization.userId, this.core.clock)
-        : authorization.issuedAtUs,
+      issuedAtUs,
       expiresAtUs: nowUs + this.core.settings.tokenLifetimeS * 1e6,
     });
     return (await this.validate(token)) === undefined ? undefined : token;

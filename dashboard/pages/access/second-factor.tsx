@@ -37,7 +37,6 @@ export function SecondFactor({ userId }: { readonly userId: string }) {
   return (
     <Card title={w.factor.title} hint={isOn.value ? w.factor.isOn : w.factor.isOff}>
       {enrolment.value ? (
-        // The session's token has one factor, and could no longer switch projects.
         <FactorEnrolment {...enrolment.value} onDone={() => void logOut().catch(report)} />
       ) : (
         <Form button={isOn.value ? w.factor.turnOff : w.factor.setUp} submit={submit}>

@@ -177,7 +177,7 @@ export function maySeeSecret(request: Request, pair: StoredKeyPair): boolean {
   );
 }
 
-/** An application credential, or a login from before an enrolment, must not gain the factor. */
+/** An application credential, or a login without the passcode, must not gain the factor. */
 async function mayAccessFactor(db: Db, request: Request): Promise<boolean> {
   const { userId, info } = callerOf(request);
   if (request.may('identity:list_credentials')) return true;
