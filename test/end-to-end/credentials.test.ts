@@ -269,6 +269,20 @@ test('a credential works exactly while its whole chain does, also after a restar
   all = all.filter((one) => !one.isSingleUse);
 });
 
+test('a key is not handed over to a user with more rights', async () => {
+  const viewer = await newUser('viewer', 'museum');
+  const { id } = await maker.kinds['s3-key'](await maker.logIn(viewer));
+  const setRole = (name: string, role: string) =>
+    operator.call('user-role', { name, project: 'museum', role });
+  const handOverKey = () =>
+    operator.call('credential-hand-over', { name: 'viewer', to: 'keeper', ids: [id] });
+  await newUser('keeper', 'museum');
+  await setRole('viewer', 'reader');
+  await expect(handOverKey()).rejects.toThrow('would gain the roles member');
+  await setRole('keeper', 'reader');
+  expect(await handOverKey()).toMatchObject([{ id, state: 'active', holder: { name: 'keeper' } }]);
+});
+
 test('a restore of the database undoes no revocation', async () => {
   for (const name of ['x', 'y', 'z']) users.push(await newUser(name));
   await createAll();

@@ -24,7 +24,9 @@ export interface CredentialParts extends BucketCallParts {
 export interface CredentialPeer {
   listCredentials(user: string): Promise<readonly CredentialView[]>;
   /** Ignores the IDs that the region does not have. */
-  handOverCredentials(args: CallArguments<'credential-hand-over'>): Promise<readonly CredentialView[]>;
+  handOverCredentials(
+    args: CallArguments<'credential-hand-over'>,
+  ): Promise<readonly CredentialView[]>;
 }
 
 /**
@@ -63,7 +65,10 @@ export function credentialCalls(
       inRegion(region, await peer(region).listCredentials(await idOf(user))),
     'credential-peer-hand-over': async ({ region, name, to, ids }) => {
       const users = { name: await idOf(name), ...(to !== undefined && { to: await idOf(to) }) };
-      return inRegion(region, await peer(region).handOverCredentials({ ...users, ...(ids && { ids }) }));
+      return inRegion(
+        region,
+        await peer(region).handOverCredentials({ ...users, ...(ids && { ids }) }),
+      );
     },
     'credential-link-create': async ({ object, expiresAtMs, ...named }) => {
       const { account, container } = await findAuthorized(parts, named, 'share');
@@ -155,7 +160,11 @@ async function handOver(parts: CredentialParts, args: CallArguments<'credential-
     args.ids?.map((id) => choose(held, id, { from, to })) ??
     held.filter(({ kind }) => lasting.includes(kind));
   const parentIn = (projectId: string) => to && { userId: to.id, projectId };
-  for (const projectId of new Set(chosen.map((one) => one.projectId))) {
+  const { keys = [], others = [] } = Object.groupBy(chosen, ({ kind }) =>
+    kind === 's3-key' ? 'keys' : 'others',
+  );
+  for (const { id } of keys) if (to) await identity.credentials.checkKeyHolder(id, to);
+  for (const projectId of new Set(others.map((one) => one.projectId))) {
     const parent = parentIn(projectId);
     if (parent && (await identity.credentials.stateOf({ parent }, projectId)) !== 'active') {
       const message = `${to?.name} is disabled, or is no member of project ${projectId}. Choose another user, or run: pileus user role ${to?.id} member --project ${projectId}`;
