@@ -6,13 +6,29 @@
  *
  * Invariant: after a restore, `replay` runs before `store`, which would overwrite the evidence.
  */
-import { inParallel } from '#common';
+import { inParallel, isoMicros } from '#common';
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/state';
 import { findEnrolment, reinstateEnrolment } from './authenticate/second-factor.ts';
 import type { IdentityCore, Tx } from './core.ts';
 import type { Fact, FactEntry, FactKind } from './facts/facts.ts';
-import { allFacts, epochsLogged, factsChangedSince, storedEpoch } from './facts/stored-facts.ts';
-import { keyPairOf, suspendedKeyType, withSuspender } from './rules/s3-keys.ts';
+import {
+  allFacts,
+  epochsLogged,
+  factsChangedSince,
+  factsIn,
+  storedEpoch,
+} from './facts/stored-facts.ts';
+import { objectIn } from './json-object.ts';
+import {
+  keyPairOf,
+  keyTypes,
+  purposeOf,
+  rolesGained,
+  type StoredKeyPair,
+  secretOf,
+  suspendedKeyType,
+  withSuspender,
+} from './rules/s3-keys.ts';
 import type { CredentialRow, PasswordRow } from './tables.ts';
 
 /** docs/formats/control-record.md */
@@ -39,7 +55,7 @@ type LoggedUser = Fact<'user'> & { readonly second_factor?: readonly CredentialR
 const cursorId = 'epoch';
 const inFlightMax = 8;
 const isLogged = (kind: string): kind is Logged => logged.some((one) => one === kind);
-const purposeOf = (id: string) => `revocation ${id}`;
+const recordPurposeOf = (id: string) => `revocation ${id}`;
 
 export class RevocationLog {
   /** What `replay` has changed, until the recovery's review takes the list. */
@@ -103,13 +119,13 @@ export class RevocationLog {
         ? await findRows(db, 'identity_password', { user_id: key })
         : facts.map((fact) => ({ ...fact, second_factor }));
     const id = `${kind}/${key}`;
-    await this.records.put(id, { sealed: sealer.seal(purposeOf(id), JSON.stringify(rows)) });
+    await this.records.put(id, { sealed: sealer.seal(recordPurposeOf(id), JSON.stringify(rows)) });
   }
 
   /** Undefined for a record of a database that was lost with its sealing key. */
   private open(id: string, sealed: string): readonly object[] | undefined {
     try {
-      return JSON.parse(this.core.sealer.open(purposeOf(id), sealed));
+      return JSON.parse(this.core.sealer.open(recordPurposeOf(id), sealed));
     } catch (err) {
       this.core.log.warn({ err, id }, 'a stored revocation cannot be decrypted, and is skipped');
       return undefined;
@@ -136,7 +152,9 @@ class Replay {
   }
 
   async run(): Promise<void> {
-    for (const [id, rows] of this.stored) {
+    // Keys come first, while their former users still have the roles of the backup.
+    const isKey = (id: string) => Number(id.startsWith('credential/'));
+    for (const [id, rows] of [...this.stored].sort(([a], [b]) => isKey(b) - isKey(a))) {
       const [kind, key] = [id.slice(0, id.indexOf('/')), id.slice(id.indexOf('/') + 1)];
       // The rows are authenticated, so `put` wrote them for this kind.
       if (isLogged(kind)) await this[kind](key, rows as never);
@@ -166,15 +184,51 @@ class Replay {
 
   async credential(hash: string, [now]: readonly Fact<'credential'>[]): Promise<void> {
     const row = await findRow(this.db, 'identity_credential', { access_hash: hash });
-    const pair = row?.type === 'ec2' ? keyPairOf(this.core, row) : undefined;
+    const pair = row && keyTypes.includes(row.type) ? keyPairOf(this.core, row) : undefined;
     if (row === undefined || pair === undefined) return;
-    const isSame = now?.type === 'ec2' && keyPairOf(this.core, now)?.secretKey === pair.secretKey;
-    if (isSame) return;
+    const how = now === undefined ? 'deleted' : await this.follow(row, pair, now);
+    if (how === undefined || row.type !== 'ec2') return;
     const suspended = { type: suspendedKeyType, extra: withSuspender(row.extra, undefined) };
     await updateRows(this.db, 'identity_credential', { id: row.id }, suspended);
-    const how = now === undefined ? 'deleted' : now.type === 'ec2' ? 'replaced' : 'suspended';
     const result = `was ${how} after the backup, and is suspended. To undo that: pileus user key resume ${pair.accessKey}`;
     this.lines.push({ resource: 'key', id: pair.accessKey, result });
+  }
+
+  /**
+   * Gives the key its later user and expiry, if these allow no more. Returns any other change that
+   * the key has had.
+   */
+  private async follow(row: CredentialRow, pair: StoredKeyPair, now: Fact<'credential'>) {
+    const later = keyPairOf(this.core, now);
+    if (later?.secretKey !== pair.secretKey) return 'replaced';
+    if (now.project_id !== row.project_id) return 'moved to another project';
+    const [isMoved, isSooner] = [
+      now.user_id !== row.user_id,
+      (later.expiresAtUs ?? Infinity) < (pair.expiresAtUs ?? Infinity),
+    ];
+    const key = { resource: 'key', id: pair.accessKey } as const;
+    const terms = {
+      ...(isMoved && { app_cred_id: null }),
+      ...(isSooner && { expires_at: isoMicros(later.expiresAtUs ?? 0) }),
+    };
+    const user = await findRow(this.db, 'identity_user', { id: now.user_id });
+    const source = { facts: factsIn(this.db), clock: this.core.clock };
+    if (user === undefined || (isMoved && (await rolesGained(source, row, user.id)).length > 0))
+      return 'handed over';
+    if (isMoved || isSooner) {
+      const blob = JSON.stringify({ ...objectIn(secretOf(this.core, row)), ...terms });
+      const sealed_blob = this.core.sealer.seal(purposeOf(row.id), blob);
+      await updateRows(
+        this.db,
+        'identity_credential',
+        { id: row.id },
+        { user_id: user.id, sealed_blob },
+      );
+    }
+    if (isMoved) this.lines.push({ ...key, result: `stays handed over to ${user.name}` });
+    if (isSooner)
+      this.lines.push({ ...key, result: 'keeps the expiry that was set after the backup' });
+    return now.type === 'ec2' ? undefined : 'suspended';
   }
 
   async application_credential(id: string, now: readonly object[]): Promise<void> {

@@ -291,7 +291,7 @@ test('a restore of the database undoes no revocation', async () => {
   const [backup, passphrase] = [join(cloud.data, '..', 'backup'), { input: 'a long passphrase\n' }];
   await cloud.pileus(['backup', 'create', backup], passphrase);
   await maker.must(giver, 'DELETE', `/volume/v3/os-volume-transfer/${withdrawn.id}`);
-  for (const step of revocations.toReversed()) await step();
+  for (const step of [handOver, handOver, ...revocations.toReversed()]) await step();
   await cloud.down();
   await cloud.pileus(['backup', 'restore', backup], passphrase);
   await cloud.restart();
