@@ -56,7 +56,7 @@ export function linkAdmin(given: AccessParts, linksMax = 10_000) {
     },
     /** With a container, only the links and keys that reach it. */
     list: (account: string, container?: string) => list(parts, account, container),
-    /** The accounts in which the user has set or read a key without a role in the project. */
+    /** The accounts in which the user has held a link or a key, or read a key. */
     accountsOf: (userId: string) => accountsOfKeyUser(parts.objects.records, userId),
     find: async (account: string, id: string) => {
       const link = await findLink(parts.objects.records, account, id.slice(account.length + 1));

@@ -269,6 +269,20 @@ test('a credential works exactly while its whole chain does, also after a restar
   all = all.filter((one) => !one.isSingleUse);
 });
 
+test('links can be handed over after their user has lost the role in their project', async () => {
+  const { projectId } = await newUser('host', 'hotel');
+  const guest = await newUser('guest', 'home');
+  await operator.call('user-role', { name: 'guest', project: 'hotel', role: 'member' });
+  const login = await maker.logIn({ ...guest, projectId });
+  const made = [
+    await maker.kinds['share-link'](login),
+    await maker.kinds['temporary-url-key'](login),
+  ];
+  await operator.call('user-role', { name: 'guest', project: 'hotel', role: 'none' });
+  await operator.call('credential-hand-over', { name: 'guest', to: 'host' });
+  for (const one of made) expect(await one.works()).toBe(true);
+});
+
 test('a key is not handed over to a user with more rights', async () => {
   const viewer = await newUser('viewer', 'museum');
   const { id } = await maker.kinds['s3-key'](await maker.logIn(viewer));

@@ -1,4 +1,4 @@
-/** The accounts in which a user has set or read a temporary URL key without a role there. */
+/** The accounts in which a user has held a link, or held or read a temporary URL key. */
 import type { Records } from '#objects';
 import { listAll } from '../../s3/list-records.ts';
 

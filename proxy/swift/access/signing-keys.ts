@@ -20,13 +20,7 @@ import {
   isOwner,
   type Signer,
 } from '../../access/caller.ts';
-import {
-  type Authenticator,
-  accountOf,
-  type Identity,
-  memberOf,
-  parentOf,
-} from '../../authenticator.ts';
+import { type Authenticator, type Identity, memberOf, parentOf } from '../../authenticator.ts';
 import type { MetadataChange } from '../metadata.ts';
 import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
@@ -237,12 +231,13 @@ export function refuseEndedKeys(container: Container, { set }: MetadataChange): 
 
 /** The signer for a new key or link. Undefined where users cannot be looked up. */
 export async function newSigner(
-  { authenticator, rules, clock }: SignerDirectory,
+  { authenticator, rules, clock, objects }: SignerDirectory,
   { identity, account }: { readonly identity: Identity; readonly account: string },
 ): Promise<StoredSigner | undefined> {
   if (authenticator.findUser === undefined) return undefined;
   const parent = parentOf(identity);
   const stored = await authenticator.findUser(parent.userId, parent.projectId, parent);
+  await noteKeyUser(objects.records, identity.userId, account);
   return {
     project: identity.projectId ?? '',
     id: identity.userId,
@@ -262,8 +257,6 @@ export async function findKeySetter(
   const signer = await newSigner(directory, { identity, account });
   if (signer === undefined) return undefined;
   const byAcl = rights?.get(account) === 'admin';
-  if (account !== accountOf(signer.project))
-    await noteKeyUser(directory.objects.records, signer.id, account);
   return { ...signer, ...(byAcl && { byAcl }) };
 }
 
