@@ -1,14 +1,16 @@
 /** Enrolment, recovery codes, the limit on guesses, and the rule for administrators. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { systemClock } from '#common';
 import { decodeBase32, passcodesNow } from './authenticate/totp.ts';
 import type { RevocationStore } from './revocation-log.ts';
 import { authBody, call, textAt } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
+import { shiftedClock } from './testing/shifted-clock.ts';
 
+const clock = shiftedClock();
 let cloud: TestCloud;
 beforeAll(async () => {
   cloud = await startTestCloud({
+    clock,
     settings: { passwordCostLog2: 10, administratorsNeedSecondFactor: true },
   });
 });
@@ -19,7 +21,7 @@ const ownerOf = (name: string) => ({ name, domain: { id: 'default' }, password }
 const act = (action: string, body: object) =>
   call(cloud, 'POST', `/v3/auth/second-factor/${action}`, { body });
 const passcodeOf = (secret: string) =>
-  passcodesNow(decodeBase32(secret) ?? Buffer.alloc(0), systemClock.nowUs(), 0)[0] ?? '';
+  passcodesNow(decodeBase32(secret) ?? Buffer.alloc(0), clock.nowUs(), 0)[0] ?? '';
 const post = (identity: object) =>
   call(cloud, 'POST', '/v3/auth/tokens', { body: { auth: { identity } } });
 const logIn = (name: string, passcode: string, given = password) =>
@@ -53,8 +55,20 @@ test('a factor counts only once a passcode has confirmed it, and the password ca
   const again = { user, secret: offered, passcode: passcodeOf(offered) };
   expect((await act('enrol', again)).status).toBe(409);
   expect((await act('remove', { user, passcode: 'abcdef' })).status).toBe(401);
+  clock.skip(30);
   expect((await act('remove', { user, passcode: passcodeOf(secret) })).status).toBe(204);
   expect((await byPassword('ann')).status).toBe(201);
+});
+
+test('a passcode works once', async () => {
+  await create('amy');
+  const { secret } = await enrol('amy');
+  const passcode = passcodeOf(secret);
+  const both = await Promise.all([logIn('amy', passcode), logIn('amy', passcode)]);
+  expect(both.map(({ status }) => status).sort()).toEqual([201, 401]);
+  clock.skip(30);
+  expect((await logIn('amy', passcodeOf(secret))).status).toBe(201);
+  expect((await logIn('amy', passcode)).status).toBe(401);
 });
 
 test('a recovery code works once, and only beside the password', async () => {
@@ -84,7 +98,8 @@ test('wrong passcodes cause a pause, but not those of somebody without the passw
   const user = { name: 'dan', domain: { id: 'default' }, passcode: 'abcdef' };
   for (let at = 0; at < 6; at++) await post({ methods: ['totp'], totp: { user } });
   expect((await logIn('dan', passcodeOf(secret))).status).toBe(201);
-  using _ = vi.spyOn(systemClock, 'monotonicMs').mockReturnValue(systemClock.monotonicMs());
+  clock.skip(30);
+  using _ = vi.spyOn(clock, 'monotonicMs').mockReturnValue(clock.monotonicMs());
   for (let at = 0; at < 5; at++) await logIn('dan', 'abcdef');
   expect((await logIn('dan', passcodeOf(secret))).status).toBe(401);
   expect((await logIn('dan', codes[0] ?? '')).status).toBe(201);

@@ -19,7 +19,6 @@ import { factorRulesOf } from '../resources/actors/user-options.ts';
 import { consumeTrust } from '../resources/roles/trust-rows.ts';
 import { users } from '../resources/rows.ts';
 import { cutoffOf } from '../rules/context.ts';
-import { secretOf } from '../rules/s3-keys.ts';
 import { findUsableTrust } from '../rules/trusts.ts';
 import type { UserRow } from '../tables.ts';
 import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
@@ -37,7 +36,6 @@ import {
   type Reference,
 } from './references.ts';
 import { SecondFactors } from './second-factor.ts';
-import { isPasscodeOf } from './totp.ts';
 
 export type { DomainReference, Reference } from './references.ts';
 
@@ -325,8 +323,7 @@ export class Authenticator {
     passcode: string,
     knowsPasswordOf: string | undefined,
   ): Promise<AuthResult> {
-    const { core } = this;
-    const { db } = core;
+    const { db } = this.core;
     const user = await findUserBy(db, reference);
     // Six digits are easy to guess, so failures count towards lockout like wrong passwords.
     if (user === undefined || user.enabled === 0 || this.passwords.isLocked(user)) throw refused();
@@ -335,8 +332,7 @@ export class Authenticator {
     const knowsPassword = knowsPasswordOf === user.id;
     const guesser = `${rows[0]?.id} ${knowsPassword}`;
     const right =
-      (this.guesses.admit(guesser) &&
-        rows.some((row) => isPasscodeOf(core, secretOf(core, row), passcode))) ||
+      (this.guesses.admit(guesser) && (await this.factors.spendPasscode(rows, passcode))) ||
       (knowsPassword && (await this.factors.spendRecoveryCode(user.id, passcode)));
     if (!right) {
       await this.passwords.countFailure(user);

@@ -12,7 +12,7 @@ import { users } from '../resources/rows.ts';
 import { assignmentsOfUser } from '../rules/roles.ts';
 import { purposeOf, secretOf } from '../rules/s3-keys.ts';
 import type { CredentialRow, UserRow } from '../tables.ts';
-import { randomBase32 } from './totp.ts';
+import { findWindow, randomBase32 } from './totp.ts';
 
 const recoveryType = 'totp-recovery';
 export const factorTypes = ['totp', recoveryType];
@@ -29,6 +29,8 @@ export interface FactorOffer {
 
 export class SecondFactors {
   private readonly core: IdentityCore;
+  /** The credential and the window of each user's latest accepted passcodes. */
+  private readonly spent = new Map<string, readonly string[]>();
 
   constructor(core: IdentityCore) {
     this.core = core;
@@ -74,6 +76,23 @@ export class SecondFactors {
       await deleteFactor(transaction, userId);
       await setRules(transaction, await users.get(transaction, userId), undefined);
     });
+  }
+
+  /**
+   * True if the passcode is valid now. The passcode of an enrolment is then used up (RFC 6238,
+   * 5.2). A factor that was set through Keystone's API accepts it again, as Keystone does.
+   */
+  async spendPasscode(rows: readonly CredentialRow[], passcode: string): Promise<boolean> {
+    const { core } = this;
+    const windows = rows.map((row) => findWindow(core, secretOf(core, row), passcode));
+    const at = windows.findIndex((window) => window !== undefined);
+    const row = rows[at];
+    if (row === undefined) return false;
+    if ((await findEnrolment(core.db, row.user_id)) === undefined) return true;
+    const [use, earlier] = [`${row.id} ${windows[at]}`, this.spent.get(row.user_id) ?? []];
+    if (earlier.includes(use)) return false;
+    this.spent.set(row.user_id, [use, ...earlier].slice(0, core.settings.totpWindowsBefore + 1));
+    return true;
   }
 
   /** True if the text was an unused recovery code of the user. The code is then used up. */

@@ -34,23 +34,30 @@ export function passcodeAt(secret: Buffer, window: number): string {
   return String(number).padStart(6, '0');
 }
 
+const windowAt = (nowUs: number): number => Math.floor(nowUs / 1e6 / periodS);
+
 export function passcodesNow(secret: Buffer, nowUs: number, before: number): string[] {
-  const window = Math.floor(nowUs / 1e6 / periodS);
+  const window = windowAt(nowUs);
   return Array.from({ length: before + 1 }, (_, back) => passcodeAt(secret, window - back));
 }
 
 export const randomBase32 = (random: Random, length: number): string =>
   Array.from({ length }, () => alphabet.charAt(random.below(alphabet.length))).join('');
 
-/** Apps show the digits in groups, so spaces are ignored. */
-export function isPasscodeOf(
+/**
+ * The window to which the passcode belongs, if it is valid now. Apps show the digits in groups, so
+ * spaces are ignored.
+ */
+export function findWindow(
   { clock, settings }: Pick<IdentityCore, 'clock' | 'settings'>,
   base32: string,
   passcode: string,
-): boolean {
+): number | undefined {
   const secret = decodeBase32(base32);
   const given = Buffer.from(passcode.replace(/\s/g, ''));
-  if (secret === undefined || given.length !== 6) return false;
-  const valid = passcodesNow(secret, clock.nowUs(), settings.totpWindowsBefore);
-  return valid.some((code) => timingSafeEqual(given, Buffer.from(code)));
+  if (secret === undefined || given.length !== 6) return undefined;
+  const nowUs = clock.nowUs();
+  const valid = passcodesNow(secret, nowUs, settings.totpWindowsBefore);
+  const back = valid.findIndex((code) => timingSafeEqual(given, Buffer.from(code)));
+  return back < 0 ? undefined : windowAt(nowUs) - back;
 }

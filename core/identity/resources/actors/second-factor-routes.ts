@@ -5,7 +5,7 @@
 import Type from 'typebox';
 import { closedObject, type Route } from '#core/api';
 import type { Authenticator } from '../../authenticate/authenticator.ts';
-import { isPasscodeOf } from '../../authenticate/totp.ts';
+import { findWindow } from '../../authenticate/totp.ts';
 import { type IdentityCaller, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -42,7 +42,7 @@ export function secondFactorRoutes(
       }),
       handle: async ({ body }) => {
         const userId = await authenticator.proveOwner(body.user);
-        if (!isPasscodeOf(core, body.secret, body.passcode))
+        if (findWindow(core, body.secret, body.passcode) === undefined)
           throw identityFailure('passcode-wrong');
         const recovery_codes = await factors.enrol(userId, body.secret);
         return { body: { recovery_codes }, headers, actor: { userId, projectId: undefined } };
