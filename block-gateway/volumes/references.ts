@@ -29,7 +29,7 @@ import {
   type SegmentId,
   segmentBlobId,
   segmentOfRun,
-  spareBlobId,
+  spareBlobIds,
   tailBlobId,
 } from '../engine/segments/blob-names.ts';
 
@@ -175,7 +175,7 @@ function nameParts(
   for (let part = 0; part < parts; part++) {
     const id = checkpointBlobId(volume, checkpoint, part);
     found(id);
-    found(spareBlobId(id));
+    for (const spare of spareBlobIds(id)) found(spare);
   }
 }
 
@@ -188,6 +188,7 @@ async function walkRun(store: Storage, { volume, epoch, found }: Walk, run: Run)
     for (let one = run.epoch; one <= lastEpoch; one++) {
       const id = segmentBlobId(copyOf(segmentOfRun(writer, run, number), one));
       found(id);
+      if (store.blobs.isSingleCopy === true) for (const spare of spareBlobIds(id)) found(spare);
       // Recovery reads only the journals of the open run.
       if (run.end === undefined && one === run.epoch)
         for (const record of await store.blobs.fenced.journalBlobs(id)) found(record);

@@ -29,7 +29,6 @@ import {
   readOnlyVolume,
 } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
-import { deletePart } from '../map/checkpoint-parts.ts';
 import { dropState, headersAtOnce, ManifestLoader, sequence } from '../map/manifest-loader.ts';
 import type { RecoveredSegment } from '../pending-segment.ts';
 import { listPins } from '../points/pin-rows.ts';
@@ -46,7 +45,8 @@ import {
 } from '../segments/segment-format.ts';
 import { findSegmentHeader, readSegmentData } from '../segments/segment-source.ts';
 import type { Segment } from '../segments/segments.ts';
-import { segmentChunks } from '../segments/spare-header.ts';
+import { putSpareHeaders, segmentChunks } from '../segments/spare-header.ts';
+import { deleteWithSpares } from '../segments/spares.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
 import type { OldLog } from './old-logs.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
@@ -404,11 +404,10 @@ class Recovery {
     try {
       if (this.refused.length === 0) {
         const blocks = encodeBlocks(splitIntoBlocks(data), { number, epoch }, ciphers.of(volumeId));
-        const fence = { scope: volumeId, epoch };
-        await context.blobs.put(segmentChunks(context.blobs, bytes, blocks), {
-          id: segment.blobId,
-          fence,
-        });
+        const chunks = segmentChunks(context.blobs, bytes, blocks);
+        const options = { id: segment.blobId, fence: { scope: volumeId, epoch } };
+        await context.blobs.put(chunks, options);
+        await putSpareHeaders(context.blobs, chunks, options);
         return;
       }
     } catch (error) {
@@ -430,12 +429,12 @@ class Recovery {
     const until = Math.max(prefix.next, prefix.lastStored + 1) + strayWindow + headersAtOnce;
     for (const number of sequence(prefix.settled, until)) {
       const segment = segmentOfRun(before.id, run, number);
-      await context.blobs.delete(segmentBlobId(segment));
+      await deleteWithSpares(context.blobs, segmentBlobId(segment));
       if (before.durability === 'replicated') await deleteReplicatedLog(context.blobs, segment);
     }
     for (let epoch = run.epoch + 1; epoch < own; epoch++) {
       for (const number of sequence(run.first, until))
-        await context.blobs.delete(segmentBlobId({ volume: before.id, number, epoch }));
+        await deleteWithSpares(context.blobs, segmentBlobId({ volume: before.id, number, epoch }));
     }
     await this.deleteStrayCheckpoint(run.epoch);
   }
@@ -446,7 +445,7 @@ class Recovery {
     for (const segment of this.dead) {
       if (segment.owner === undefined) {
         if (pins.needsSegment(segment.number, segment.death)) continue;
-        await context.blobs.delete(segment.blobId);
+        await deleteWithSpares(context.blobs, segment.blobId);
       }
       state.segments.remove(segment, (cacheId) => context.cache.drop(cacheId));
     }
@@ -463,7 +462,7 @@ class Recovery {
     for (let part = 0; ; part++) {
       const id = checkpointBlobId(before.id, stray, part);
       if (!(await context.blobs.fenced.exists(id))) return;
-      await deletePart(context.blobs, id);
+      await deleteWithSpares(context.blobs, id);
     }
   }
 }

@@ -5,7 +5,7 @@ import type { Blobs } from '#quorum';
 import type { Fence } from '#wire';
 import { entriesMax, entryBytes } from '../map/entries.ts';
 import { type SegmentId, tailBlobId } from '../segments/blob-names.ts';
-import { blobReadMax } from '../segments/segment-source.ts';
+import { blobReadMax } from '../segments/read-blob.ts';
 import { pageBytes, segmentBytesMax } from '../units.ts';
 
 const batchesMax = 65_536;

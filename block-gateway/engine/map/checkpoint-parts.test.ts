@@ -4,7 +4,7 @@ import { assert, seededRandom } from '#common';
 import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 import { assessManifest } from '../../volumes/verify/assess-manifest.ts';
 import { findHead } from '../head/head-row.ts';
-import { checkpointBlobId, spareBlobId } from '../segments/blob-names.ts';
+import { checkpointBlobId, spareBlobIds } from '../segments/blob-names.ts';
 
 const sizeBytes = 64 * 1024;
 const data = Buffer.alloc(4096, 7);
@@ -39,10 +39,10 @@ test('a part that is gone is read from its spare copy, and verification restores
   expect([damaged.size, contents.has(id)]).toEqual([0, true]);
 });
 
-test('recovery deletes both copies of a checkpoint that the head never named', async () => {
+test('recovery deletes all copies of a checkpoint that the head never named', async () => {
   const { world, volume } = await written();
   const id = checkpointBlobId(volumeId, { epoch: volume.epoch, serial: 1 }, 0);
-  const copies = [id, spareBlobId(id)];
+  const copies = [id, ...spareBlobIds(id)];
   world.store.hook = async () => {
     if (copies.every((one) => world.store.contents.has(one))) await new Promise(() => {});
   };

@@ -20,6 +20,7 @@ import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId } from '../segments/blob-names.ts';
 import type { SegmentListener } from '../segments/segment-queue.ts';
 import type { Segment } from '../segments/segments.ts';
+import { deleteWithSpares } from '../segments/spares.ts';
 import type { UploaderOptions } from '../segments/uploader.ts';
 import {
   type CheckpointContent,
@@ -27,7 +28,7 @@ import {
   encodeCheckpoint,
   type SegmentRow,
 } from './checkpoint-format.ts';
-import { deletePart, putPart } from './checkpoint-parts.ts';
+import { putPart } from './checkpoint-parts.ts';
 
 export interface CheckpointerOptions extends UploaderOptions {
   readonly state: VolumeState;
@@ -145,7 +146,7 @@ export class Checkpointer implements SegmentListener {
     const { state, headWriter, context } = this.options;
     const { abandoned, retired } = headWriter.now;
     if (abandoned !== undefined || retired !== undefined) return true;
-    // Opening needs every later header. A small segment has both copies in one checksummed block.
+    // Opening needs every later header, and a lost blob file takes both its copies.
     if (context.blobs.isSingleCopy === true) return true;
     let deadBytes = 0;
     for (const { liveSectors, death, dataBytes } of state.segments.all())
@@ -314,7 +315,7 @@ export class Checkpointer implements SegmentListener {
   private async deleteAll(segments: readonly Segment[]): Promise<void> {
     const { context, state } = this.options;
     const deletions = segments.map(async (segment) => {
-      if (segment.owner === undefined) await context.blobs.delete(segment.blobId);
+      if (segment.owner === undefined) await deleteWithSpares(context.blobs, segment.blobId);
       context.buffers.forget(segment);
       state.segments.remove(segment, (cacheId) => context.cache.drop(cacheId));
     });
@@ -342,7 +343,7 @@ export async function deleteCheckpoint(
   checkpoint: CheckpointRef,
 ): Promise<void> {
   for (let part = checkpoint.parts - 1; part >= 0; part--)
-    await deletePart(context.blobs, checkpointBlobId(volumeId, checkpoint, part));
+    await deleteWithSpares(context.blobs, checkpointBlobId(volumeId, checkpoint, part));
 }
 
 const checkpointOf = (id: string) => ({ name: 'checkpoint', subject: `volume ${id}` });

@@ -39,8 +39,9 @@ export function checkpointBlobId(
   return derived(`checkpoint/${volumeId}/${checkpoint.epoch}/${checkpoint.serial}/${part}`);
 }
 
-/** The second copy of a checkpoint's part, which exists only if the ring had one replica. */
-export const spareBlobId = (partId: string): string => derived(`spare/${partId}`);
+/** The spares of a checkpoint's part or of a segment's header (`spares.ts`). */
+export const spareBlobIds = (id: string): string[] =>
+  [1, 2].map((copy) => derived(`spare/${id}/${copy}`));
 
 /** A batch of the write log that is stored on the storage nodes. */
 export function tailBlobId(volumeId: string, number: number, epoch: number, index: number): string {

@@ -31,6 +31,7 @@ import { listPins, type Pin } from '../points/pin-rows.ts';
 import { headNeeds, never, PinSet } from '../points/pin-set.ts';
 import { checkpointBlobId, copyOf, segmentBlobId, segmentOfRun } from './blob-names.ts';
 import type { Segment } from './segments.ts';
+import { deleteWithSpares } from './spares.ts';
 
 type Incarnation = Pick<VolumeHead, 'id' | 'createdUs'>;
 
@@ -102,7 +103,7 @@ async function deleteSegments(
     'a volume deletes no segment of its parent or of an image',
   );
   for (const segment of listed)
-    if (!isPinned(head, pins, segment)) await context.blobs.delete(segment.blobId);
+    if (!isPinned(head, pins, segment)) await deleteWithSpares(context.blobs, segment.blobId);
   for (const run of ownRunsOf(head)) await deleteRun(context, head, run, pins);
 }
 
@@ -177,7 +178,7 @@ async function deleteRun(
   for (let number = end - 1; number >= run.first && !pins.needsSegment(number, never); number--) {
     const segment = segmentOfRun(head.id, run, number);
     for (let epoch = run.epoch; epoch <= epochs; epoch++)
-      await context.blobs.delete(segmentBlobId(copyOf(segment, epoch)));
+      await deleteWithSpares(context.blobs, segmentBlobId(copyOf(segment, epoch)));
     if (head.durability === 'replicated') await deleteReplicatedLog(context.blobs, segment);
   }
 }

@@ -6,6 +6,7 @@ import { corruptFormat } from '../encoding.ts';
 import type { SegmentCipher } from '../segment-cipher.ts';
 import { cacheBlockBytes, storedBlockBytes } from '../units.ts';
 import { type SegmentId, segmentBlobId, segmentOfRun } from './blob-names.ts';
+import { blobReadMax } from './read-blob.ts';
 import {
   decodeBlock,
   decodeSegmentHeader,
@@ -13,8 +14,6 @@ import {
   type SegmentHeader,
 } from './segment-format.ts';
 import { readHeaderBytes } from './spare-header.ts';
-
-export const blobReadMax = 1024 * 1024;
 
 export async function findSegmentHeader(
   blobs: Blobs,
@@ -59,14 +58,4 @@ export async function readSegmentData(
     giveBack(stored);
   }
   return data;
-}
-
-export async function readBlob(blobs: Blobs, id: string, bytesMax: number): Promise<Buffer> {
-  const info = await blobs.stat(id);
-  if (info === undefined) throw corruptFormat('blob-missing', { id });
-  if (info.length > bytesMax) throw corruptFormat('blob-too-large', { id, length: info.length });
-  const pieces: Buffer[] = [];
-  for (let at = 0; at < info.length; at += blobReadMax)
-    pieces.push(await blobs.read(id, at, Math.min(blobReadMax, info.length - at)));
-  return Buffer.concat(pieces);
 }

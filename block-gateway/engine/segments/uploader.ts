@@ -20,7 +20,8 @@ import {
   encodeSegmentHeader,
 } from './segment-format.ts';
 import type { SegmentListener, SegmentQueue } from './segment-queue.ts';
-import { segmentChunks } from './spare-header.ts';
+import { putSpareHeaders, segmentChunks } from './spare-header.ts';
+import { deleteWithSpares } from './spares.ts';
 import { isDeviceFull } from './store-space.ts';
 
 export interface UploaderOptions {
@@ -127,7 +128,8 @@ export class Uploader implements SegmentListener {
           frees,
           disks,
         });
-        if (pending.isDropped) return await context.blobs.delete(blobId);
+        await putSpareHeaders(context.blobs, chunks, { id: blobId, fence, disks });
+        if (pending.isDropped) return await deleteWithSpares(context.blobs, blobId);
         if (!frees) context.storeSpace.noteStored();
         reportSuccess(context.observers, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;

@@ -14,7 +14,7 @@ import {
   checkpointBlobId,
   segmentBlobId,
   segmentOfRun,
-  spareBlobId,
+  spareBlobIds,
 } from '../../engine/segments/blob-names.ts';
 import { CacheIds } from '../../engine/segments/segments.ts';
 import { sectorBytes } from '../../engine/units.ts';
@@ -54,7 +54,7 @@ export async function assessManifest(
   const stored = await withStoredTail(volumeId, manifest, probe);
   await probeAll(mapBlobsOf(volumeId, stored));
   for (const id of partsOf(volumeId, manifest))
-    if (await repairIfHalfLost(blobs, id, probe)) damaged.delete(id);
+    if (await repairIfPartlyLost(blobs, id, probe)) damaged.delete(id);
   const states = new Set(damaged.values());
   if (states.has('unavailable')) return { damaged, state: undefined };
   // The header of a lost segment may still be readable, and opening needs no more of it.
@@ -125,9 +125,9 @@ const partsOf = (own: string, { checkpoint }: Manifest): string[] =>
     checkpoint === undefined ? [] : checkpointBlobId(checkpoint.volume ?? own, checkpoint, part),
   );
 
-async function repairIfHalfLost(blobs: Blobs, id: string, probe: ProbeBlob): Promise<boolean> {
+async function repairIfPartlyLost(blobs: Blobs, id: string, probe: ProbeBlob): Promise<boolean> {
   if (blobs.isSingleCopy !== true) return false;
-  const copies = await Promise.all([id, spareBlobId(id)].map(probe));
+  const copies = await Promise.all([id, ...spareBlobIds(id)].map(probe));
   // A spare copy may be absent: earlier releases wrote none, and a deletion removes it first.
   const isDamaged = copies.some(
     ({ state, isFound }, at) => state === 'lost' && (isFound || at === 0),
