@@ -99,6 +99,13 @@ export interface BlobClasses {
   admitsToRow(bytes: number): boolean;
 }
 
+export interface Journal {
+  /** The gapless prefix, with every acknowledged record and possibly an unacknowledged one. */
+  readonly records: Buffer[];
+  /** The only replica has lost the next record, so acknowledged records are missing. */
+  readonly isCut: boolean;
+}
+
 /**
  * Blobs and journals that are written under a fence. Every call needs only a majority of the
  * primaries. After a fenced read, an older writer gets no acknowledgement for anything that the
@@ -114,9 +121,8 @@ export interface FencedBlobs {
    * record. A full device accepts records from a part of its reserve.
    */
   append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void>;
-  /** The gapless prefix, with every acknowledged record and possibly an unacknowledged one. */
-  readJournal(journal: string, fence: Fence): Promise<Buffer[]>;
-  /** The blob IDs of that prefix, for garbage collection. */
+  readJournal(journal: string, fence: Fence): Promise<Journal>;
+  /** The blob IDs of the records that `readJournal` returns, for garbage collection. */
   journalBlobs(journal: string): Promise<string[]>;
   /** The writer passes `count`, as a listing misses what a slow replica has yet to commit. */
   trim(journal: string, count?: number): Promise<void>;

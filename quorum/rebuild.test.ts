@@ -58,7 +58,7 @@ describe('while a dead device is being replaced in the ring', () => {
       await world.run(tables.update(refOf(2), () => value));
       const { id } = await world.run(blobs.put([value.body], { fence }));
       await world.run(blobs.fenced.append(id, 0, value.body, fence));
-      expect(await world.run(blobs.fenced.readJournal(id, fence))).toEqual([value.body]);
+      expect((await world.run(blobs.fenced.readJournal(id, fence))).records).toEqual([value.body]);
       expect(world.clock.monotonicMs()).toBe(beganMs);
     },
   );

@@ -53,5 +53,5 @@ test('a device that returns after a recovery hides no write or fence of a volume
   ];
   for (const call of calls) await expect(world.run(call())).rejects.toThrow(withCode('no-quorum'));
   world.device(2).faults.down = false;
-  expect(await world.run(blobs.fenced.readJournal(journal, fence))).toEqual([data]);
+  expect((await world.run(blobs.fenced.readJournal(journal, fence))).records).toEqual([data]);
 });

@@ -18,7 +18,7 @@ import { type ClusterTraits, singleMachine } from './cluster-traits.ts';
 import type { EngineContext } from './context.ts';
 import { OpenMarkers } from './head/open-markers.ts';
 import { OldLogs } from './log/old-logs.ts';
-import type { Continuation, OpenGuard } from './log/recovery.ts';
+import type { OpenGuard, OpenOptions } from './log/open-options.ts';
 import { BlockCache } from './reading/block-cache.ts';
 import { BlockFetcher } from './reading/block-fetcher.ts';
 import { nearBytesMax } from './reading/read-ahead.ts';
@@ -67,7 +67,7 @@ export interface Engine {
   readonly context: EngineContext;
   readonly lostWrites: LostWrites | undefined;
   /** Takes the volume over from any gateway that has it open, unless `mayOpen` throws. */
-  open(volumeId: string, mayOpen?: OpenGuard, continuation?: Continuation): Promise<Volume>;
+  open(volumeId: string, mayOpen?: OpenGuard, how?: OpenOptions): Promise<Volume>;
   /** The number of threads that the process's memory limits can be divided among. */
   readonly threadsMax: number;
   /** Whether shared memory has room for all buffers, so that no thread can run out. */

@@ -16,12 +16,8 @@ import { HeadWriter } from './head/head-writer.ts';
 import { Lease } from './head/lease.ts';
 import { LiveSettings } from './head/live-settings.ts';
 import { Backlog } from './log/backlog.ts';
-import {
-  type Continuation,
-  type OpenGuard,
-  openVolume,
-  type RecoveredVolume,
-} from './log/recovery.ts';
+import type { OpenGuard, OpenOptions } from './log/open-options.ts';
+import { openVolume, type RecoveredVolume } from './log/recovery.ts';
 import { Checkpointer } from './map/checkpointer.ts';
 import { type DifferenceRange, type DifferenceRun, differenceOf } from './map/difference.ts';
 import type { Pin } from './points/pin-rows.ts';
@@ -74,11 +70,11 @@ export class Volume {
     context: EngineContext,
     volumeId: string,
     mayOpen?: OpenGuard,
-    continuation?: Continuation,
+    how: OpenOptions = {},
   ): Promise<Volume> {
     const sinceMs = context.clock.monotonicMs();
-    const opened = await openVolume(context, volumeId, mayOpen, continuation);
-    return new Volume(context, opened, { sinceMs, isContinued: continuation !== undefined });
+    const opened = await openVolume(context, volumeId, mayOpen, how);
+    return new Volume(context, opened, { sinceMs, isContinued: how.continuation !== undefined });
   }
 
   private constructor(

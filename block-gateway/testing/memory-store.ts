@@ -116,9 +116,11 @@ export class MemoryStore {
         await this.blobs.put([record], { id: journalRecordId(journal, index), fence });
       },
       readJournal: (journal) =>
-        this.around('read', () =>
-          journalRecords(journal, this.contents).map((id) => this.content(id)),
-        ),
+        this.around('read', () => {
+          const records = journalRecords(journal, this.contents).map((id) => this.content(id));
+          const hasGap = this.contents.has(journalRecordId(journal, records.length + 1));
+          return { records, isCut: hasGap && this.blobs.isSingleCopy === true };
+        }),
       journalBlobs: (journal) => this.around('stat', () => journalRecords(journal, this.contents)),
       trim: (journal) =>
         this.around('delete-blob', () => {

@@ -58,7 +58,7 @@ export function reopen(
     wrap: (...call) => context.keys.wrap(...call),
     unwrap: async (keyId, text) => known.get(text) ?? (await context.keys.unwrap(keyId, text)),
   };
-  return engine.open(before.id, checkOurs, { slice, keys: store });
+  return engine.open(before.id, checkOurs, { continuation: { slice, keys: store } });
 }
 
 /**

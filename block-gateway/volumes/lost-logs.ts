@@ -1,7 +1,7 @@
 /**
- * The volumes whose write log of a release up to 0.7 was lost, and with it their last flushed
- * writes. The record is in the storage, and stays until the operator accepts the loss or the
- * content is deleted.
+ * The volumes that have lost their last flushed writes, to a bad block of the only replica or with
+ * the write log of a release up to 0.7. The record is in the storage, and stays until the operator
+ * accepts the loss or the content is deleted.
  */
 import { Type } from 'typebox';
 import type { Tables } from '#quorum';
@@ -11,6 +11,7 @@ import { volumeIdBytes } from '../engine/encoding.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { findHead } from '../engine/head/head-row.ts';
 import { volumeIdOf } from './contents/content-row.ts';
+import { invalidateHolding } from './holder/holdings.ts';
 
 export interface LostLog {
   readonly contentId: string;
@@ -45,8 +46,10 @@ export class LostLogs {
     this.records = new ControlRecords(tables, 'lost-log', schema);
   }
 
-  note(contentId: string, foundUs: number): Promise<void> {
-    return this.records.update(contentId, () => ({ foundUs }));
+  /** The volume has gone back in time, so its holders lose it. */
+  async note(head: VolumeHead, foundUs: number): Promise<void> {
+    await this.records.update(head.id, () => ({ foundUs }));
+    await invalidateHolding({ tables: this.tables }, volumeIdOf(head));
   }
 
   async list(): Promise<LostLog[]> {

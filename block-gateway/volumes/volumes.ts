@@ -22,7 +22,7 @@ import type { NbdWriter } from './holder/held-volume.ts';
 import { type HeldVolume, isMovable } from './holder/held-volume.ts';
 import { type Detached, holderCalls } from './holder/holder-calls.ts';
 import { deleteHolding } from './holder/holding-row.ts';
-import { Holdings, invalidateHolding } from './holder/holdings.ts';
+import { Holdings } from './holder/holdings.ts';
 import { type ReportVolumes, volumeReports } from './holder/reports.ts';
 import type { HolderCall, Router } from './holder/router.ts';
 import { Seats } from './holder/seats.ts';
@@ -372,16 +372,15 @@ export class VolumesOfGateway implements Volumes {
   private async openNow(id: string): Promise<HeldVolume> {
     let before = await this.heads.get(id);
     checkReady(before);
+    const onLostWrites = () => this.lostLogs.note(before, this.options.clock.latestUs());
     // The open removes the evidence.
-    if (hasLostLog(this.engine.context, before)) {
-      await this.lostLogs.note(id, this.options.clock.latestUs());
-      await invalidateHolding(this.options, volumeIdOf(before));
-    }
-    const volume = await this.engine.open(id, (head) => {
+    if (hasLostLog(this.engine.context, before)) await onLostWrites();
+    const mayOpen = (head: VolumeHead) => {
       this.router.checkRouted(head);
       this.left.check(head, this.options.gateway);
       before = head;
-    });
+    };
+    const volume = await this.engine.open(id, mayOpen, { onLostWrites });
     await this.router.opened(before);
     // Not awaited: `endLeft` needs the open volume, which is available only after this method
     // returns.

@@ -17,7 +17,7 @@ function start() {
     blobs,
     append: (index: number, text = `record ${index}`) =>
       world.run(fenced.append(journal, index, Buffer.from(text), writer)),
-    read: async () => (await world.run(fenced.readJournal(journal, reader))).map(String),
+    read: async () => (await world.run(fenced.readJournal(journal, reader))).records.map(String),
     down: (...devices: number[]) => {
       for (const [at, { faults }] of world.devices.entries()) faults.down = devices.includes(at);
     },

@@ -1,7 +1,7 @@
 /** Implements `FencedBlobs` with full replicas. */
-import { giveBack } from '#common';
+import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type Fence } from '#wire';
-import type { FencedBlobs } from '../blobs.ts';
+import type { FencedBlobs, Journal } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { gather, readOrder, sendHedged } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
@@ -63,18 +63,24 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     });
   }
 
-  async readJournal(journal: string, fence: Fence): Promise<Buffer[]> {
-    const prefix = await this.longestPrefix(this.keyOf(journal), fence);
+  async readJournal(journal: string, fence: Fence): Promise<Journal> {
+    const key = this.keyOf(journal);
+    const { prefix, hasGap } = await this.longestPrefix(key, fence);
     const records: Buffer[] = [];
     while (prefix.length > 0) {
       const reads = prefix.splice(0, recordBatchMax).map((record) => this.read(record));
-      records.push(...(await Promise.all(reads)));
+      for (const record of await Promise.all(reads)) {
+        if (record === undefined) return { records, isCut: true };
+        records.push(record);
+      }
     }
-    return records;
+    // A record is appended only when its predecessor has been acknowledged.
+    return { records, isCut: hasGap && this.core.primariesOf(key.hash).length === 1 };
   }
 
   async journalBlobs(journal: string): Promise<string[]> {
-    return (await this.longestPrefix(this.keyOf(journal), undefined)).map(({ id }) => id);
+    const { prefix } = await this.longestPrefix(this.keyOf(journal), undefined);
+    return prefix.map(({ id }) => id);
   }
 
   async trim(journal: string, count?: number): Promise<void> {
@@ -94,34 +100,39 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
   }
 
   /** Each record may be on a different majority, so no single device need have them all. */
-  private async longestPrefix(journal: BlobKey, fence: Fence | undefined): Promise<BlobInfo[]> {
+  private async longestPrefix(journal: BlobKey, fence: Fence | undefined) {
     const ask: Lookup<BlobInfo[]>['ask'] = (device) => listAllRecords(device, journal);
     const listings = await this.lookUp({ hash: journal.hash, fence, ask });
     const recordsById = new Map(listings.flat().map((record) => [record.id, record]));
     const prefix: BlobInfo[] = [];
     for (;;) {
       const next = recordsById.get(recordKey(journal, prefix.length).id);
-      if (next === undefined) return prefix;
+      if (next === undefined) return { prefix, hasGap: prefix.length < recordsById.size };
       prefix.push(next);
     }
   }
 
-  /** Without read repair, since the reader is about to trim the journal. */
-  private async read(record: BlobInfo): Promise<Buffer> {
+  /**
+   * Without read repair, since the reader is about to trim the journal. Undefined if the only
+   * replica is corrupt.
+   */
+  private async read(record: BlobInfo): Promise<Buffer | undefined> {
     const { hash, length } = record;
+    const primaries = this.core.primariesOf(hash);
     const whole = Buffer.alloc(length);
     for (let offset = 0; offset < length; offset += blobReadBytesMax) {
       const readBytes = Math.min(blobReadBytesMax, length - offset);
       const { answers, failures } = await sendHedged<Buffer>({
         wheel: this.core.wheel,
         kind: 'blob',
-        candidates: readOrder(this.core.primariesOf(hash), hash, 'blob'),
+        candidates: readOrder(primaries, hash, 'blob'),
         needed: 1,
         send: (replica) =>
           replica.call('blob', 0, (device) => device.readBlob(record, offset, readBytes)),
         late: giveBack,
       });
       const part = answers[0]?.value;
+      if (primaries.length === 1 && isFailure(failures[0]?.error, 'corrupt')) return undefined;
       if (part === undefined) throw quorumFailure('blob', failures);
       part.copy(whole, offset);
       giveBack(part);

@@ -57,11 +57,11 @@ async function stopIntact() {
   await copy(intact(), cloud.data);
 }
 
-/** `choose` gets a file's content, and returns an offset in the block to zero, or -1. */
+/** `choose` gets a file's content, and returns an offset in the block to fill, or -1. */
 async function startDamaged(
   pattern: RegExp,
   choose: (content: Buffer) => number,
-  stop = stopIntact,
+  { stop = stopIntact, fill = 0 } = {},
 ) {
   await stop();
   let count = 0;
@@ -71,7 +71,7 @@ async function startDamaged(
     const content = fs.readFileSync(path);
     const from = Math.floor(choose(content) / blockBytes) * blockBytes;
     if (from < 0) continue;
-    fs.writeFileSync(path, content.fill(0, from, Math.min(from + blockBytes, content.length)));
+    fs.writeFileSync(path, content.fill(fill, from, Math.min(from + blockBytes, content.length)));
     count++;
   }
   expect(count).toBeGreaterThan(0);
@@ -112,10 +112,12 @@ test('the database, the keys, the map and the indexes are repaired', async () =>
 
 test("the settings of a bucket and a volume's map have a second copy", async () => {
   const isOriginal = (content: Buffer, at: number) => content.subarray(at - 64, at).some(Boolean);
-  await startDamaged(/^devices\/.*\.log$/, (content) => {
+  const inMapOrTags = (content: Buffer) => {
     const map = content.indexOf('PVCK');
     return map > 0 && isOriginal(content, map) ? map : content.indexOf('v'.repeat(200));
-  });
+  };
+  // Zeroes would leave the start of the map's first spare intact.
+  await startDamaged(/^devices\/.*\.log$/, inMapOrTags, { fill: 0xa5 });
   // The block may also hold the end of the segment before it in the log.
   expect((await countLosses()).mebibytes).toBeLessThanOrEqual(4);
 });
@@ -159,7 +161,7 @@ test('a volume opens after a crash, whichever block of its newest segments is ba
     const header = lastLongSegmentIn(content);
     return header < 0 ? -1 : header + (segments++ % 2 === 0 ? blockBytes - 1 : mib / 2);
   };
-  await startDamaged(/\.(blob|log)$/, inHeaderOrData, crash);
+  await startDamaged(/\.(blob|log)$/, inHeaderOrData, { stop: crash });
   const lost = await countLosses();
   expect(lost.mebibytes).toBeGreaterThan(0);
   expect(lost.mebibytes).toBeLessThan(volume.length / mib / 2);

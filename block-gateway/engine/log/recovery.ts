@@ -7,7 +7,7 @@
  *   3. Look for each segment of the open run in the cluster, then in shared memory (which has all
  *      acknowledged writes), then in its journal. A segment is usable only if its predecessor has
  *      the recorded length and its whole write group is usable. The first unusable segment ends the
- *      prefix.
+ *      prefix. If a bad block of a single replica ended it early, the caller records the loss.
  *   4. Upload under the new epoch the segments from the log and the segments that may lack a quorum
  *      (the last `uploadWindow`). Then close the run in the head row and start a new run. Only now
  *      are the old log and memory obsolete.
@@ -18,7 +18,7 @@
 
 import { Failure, isFailure } from '#common';
 import { noteFailedRead } from '#common/work/failed-reads';
-import { Ciphers, type KeyStore } from '../ciphers.ts';
+import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import { corruptFormat, volumeIdBytes } from '../encoding.ts';
 import { durabilityOf, type Manifest, type Run, type VolumeHead } from '../head/head.ts';
@@ -30,11 +30,12 @@ import {
 } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { dropState, headersAtOnce, ManifestLoader, sequence } from '../map/manifest-loader.ts';
+import { deleteStrayCheckpoint } from '../map/stray-checkpoint.ts';
 import type { RecoveredSegment } from '../pending-segment.ts';
 import { listPins } from '../points/pin-rows.ts';
-import { headNeeds, PinSet, sameCheckpoint } from '../points/pin-set.ts';
+import { PinSet } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
-import { checkpointBlobId, segmentBlobId, segmentOfRun } from '../segments/blob-names.ts';
+import { segmentBlobId, segmentOfRun } from '../segments/blob-names.ts';
 import { segmentBufferFrom } from '../segments/segment-buffer.ts';
 import {
   encodeBlocks,
@@ -46,9 +47,10 @@ import {
 import { findSegmentHeader, readSegmentData } from '../segments/segment-source.ts';
 import type { Segment } from '../segments/segments.ts';
 import { putSpareHeaders, segmentChunks } from '../segments/spare-header.ts';
-import { deleteWithSpares } from '../segments/spares.ts';
+import { deleteWithSpares, hasOnlySpares } from '../segments/spares.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
 import type { OldLog } from './old-logs.ts';
+import type { OpenGuard, OpenOptions } from './open-options.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
 export interface RecoveredVolume {
@@ -92,20 +94,11 @@ const noExtent: SegmentExtent = { entries: 0, dataBytes: 0 };
 /** Bounds how far beyond the first missing segment uploads may have been in flight. */
 export const strayWindow = uploadWindow * 2;
 
-/** Called with the head inside the compare-and-set. Throws to prevent the open. */
-export type OpenGuard = (head: VolumeHead) => void;
-
-/** For the open that follows `Volume.handOver` in this process. */
-export interface Continuation {
-  readonly slice: number;
-  readonly keys: KeyStore;
-}
-
 export async function openVolume(
   context: EngineContext,
   volumeId: string,
   mayOpen?: OpenGuard,
-  continuation?: Continuation,
+  how: OpenOptions = {},
 ): Promise<RecoveredVolume> {
   let before: VolumeHead | undefined;
   await context.openMarkers.add(volumeId);
@@ -117,10 +110,10 @@ export async function openVolume(
     return { ...head, durability: durabilityOf(head), journal: true, gateway: context.gateway };
   });
   if (before === undefined) throw corruptFormat('head-unread');
-  const ciphers = await Ciphers.open((continuation ?? context).keys, before.encryption);
+  const ciphers = await Ciphers.open((how.continuation ?? context).keys, before.encryption);
   const pins = new PinSet(await listPins(context.tables, volumeId));
   try {
-    return await new Recovery({ context, before, epoch, ciphers, pins, continuation }).run();
+    return await new Recovery({ context, before, epoch, ciphers, pins, ...how }).run();
   } catch (error) {
     await checkNotTakenOver(context.tables, { ...before, epoch }, error);
     noteFailedRead(error);
@@ -128,13 +121,12 @@ export async function openVolume(
   }
 }
 
-interface RecoveryOptions {
+interface RecoveryOptions extends OpenOptions {
   readonly context: EngineContext;
   readonly before: VolumeHead;
   readonly epoch: number;
   readonly ciphers: Ciphers;
   readonly pins: PinSet;
-  readonly continuation: Continuation | undefined;
 }
 
 class Recovery {
@@ -151,6 +143,7 @@ class Recovery {
   private readonly entryCounts = new Map<number, number>();
   /** Usually only one segment comes from a log, and is then read once. */
   private lastLogged: LoggedSegment | undefined;
+  private isJournalCut = false;
 
   constructor(options: RecoveryOptions) {
     this.options = options;
@@ -249,7 +242,8 @@ class Recovery {
   private async tail(run: Run, logs: readonly OldLog[]): Promise<Prefix> {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);
-    const end = await this.prefixEnd(run, found, logs);
+    const { end, unusable } = await this.prefixEnd(run, found, logs);
+    await this.checkForLoss(run, unusable, lastStored);
     // A single replica is a quorum. Uploading its segments again would fail at a single bad block.
     const doubted = this.options.context.blobs.isSingleCopy === true ? 0 : uploadWindow;
     let settled = run.first;
@@ -296,18 +290,31 @@ class Recovery {
     return left;
   }
 
-  /** The number after the last usable segment. */
+  /** Several replicas mask a bad block. With one, the unusable segment may have been complete. */
+  private async checkForLoss(run: Run, unusable: number, lastStored: number): Promise<void> {
+    const { context, before, onLostWrites } = this.options;
+    if (context.blobs.isSingleCopy !== true) return;
+    const id = segmentBlobId(segmentOfRun(before.id, run, unusable));
+    const wasStored =
+      unusable <= lastStored - uploadWindow || (await hasOnlySpares(context.blobs, id));
+    if (!wasStored && !this.isJournalCut) return;
+    if (onLostWrites === undefined) throw corruptFormat('flushed-writes-lost');
+    await onLostWrites();
+  }
+
+  /** `end` follows the last whole write group before the first unusable segment. */
   private async prefixEnd(
     run: Run,
     headers: ReadonlyMap<number, SegmentHeader>,
     logs: readonly OldLog[],
-  ): Promise<number> {
+  ): Promise<{ readonly end: number; readonly unusable: number }> {
     let previous: SegmentExtent | undefined;
     let end = run.first;
     let needed = run.first;
     for (let at = run.first; ; at++) {
       const segment = headers.get(at) ?? (await this.logged(run, at, logs));
-      if (segment === undefined || !follows(segment.previous, previous)) return end;
+      if (segment === undefined || !follows(segment.previous, previous))
+        return { end, unusable: at };
       previous = extentOf(segment);
       this.entryCounts.set(at, previous.entries);
       if ('data' in segment) this.lastLogged = segment;
@@ -356,7 +363,8 @@ class Recovery {
     const cipher = ciphers.of(before.id);
     const local = file && decodeLog(await context.oldLogs.read(file), cipher);
     const tail = segmentOfRun(before.id, run, number);
-    const batches = await readReplicatedLog(context.blobs, { ...before, epoch }, tail);
+    const { batches, isCut } = await readReplicatedLog(context.blobs, { ...before, epoch }, tail);
+    this.isJournalCut ||= isCut;
     const remote = decodeLog(batches, cipher);
     const longer = (remote?.entries.count ?? 0) > (local?.entries.count ?? 0);
     return longer ? remote : local;
@@ -436,7 +444,7 @@ class Recovery {
       for (const number of sequence(run.first, until))
         await deleteWithSpares(context.blobs, segmentBlobId({ volume: before.id, number, epoch }));
     }
-    await this.deleteStrayCheckpoint(run.epoch);
+    await deleteStrayCheckpoint(this.options, run.epoch);
   }
 
   private async deleteDead(): Promise<void> {
@@ -448,21 +456,6 @@ class Recovery {
         await deleteWithSpares(context.blobs, segment.blobId);
       }
       state.segments.remove(segment, (cacheId) => context.cache.drop(cacheId));
-    }
-  }
-
-  /** Deletes a checkpoint whose parts were written but never recorded in the head row. */
-  private async deleteStrayCheckpoint(epoch: number): Promise<void> {
-    const { context, before, pins } = this.options;
-    const stray = { epoch, serial: (before.checkpoint?.serial ?? 0) + 1 };
-    // After a revert, this name may belong to a checkpoint that is still needed.
-    const named = { ...stray, parts: 0, bytes: 0, next: 0 };
-    const isRetired = before.retired?.some((one) => sameCheckpoint(one, named)) === true;
-    if (isRetired || headNeeds(before, named) || pins.needsCheckpoint(named)) return;
-    for (let part = 0; ; part++) {
-      const id = checkpointBlobId(before.id, stray, part);
-      if (!(await context.blobs.fenced.exists(id))) return;
-      await deleteWithSpares(context.blobs, id);
     }
   }
 }

@@ -15,9 +15,11 @@ test('the tail blobs of an earlier release are read up to the first gap, and the
     await store.blobs.put([Buffer.from(`batch ${index};`)], {
       id: tailBlobId(volumeId, segment.number, segment.epoch, index),
     });
-  expect(String(await readReplicatedLog(store.blobs, head, segment))).toBe('batch 0;batch 1;');
+  expect(String((await readReplicatedLog(store.blobs, head, segment)).batches)).toBe(
+    'batch 0;batch 1;',
+  );
   await deleteReplicatedLog(store.blobs, segment);
-  expect(await readReplicatedLog(store.blobs, head, segment)).toHaveLength(0);
+  expect((await readReplicatedLog(store.blobs, head, segment)).batches).toHaveLength(0);
 });
 
 test.each([

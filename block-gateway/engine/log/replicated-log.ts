@@ -9,10 +9,12 @@ export async function readReplicatedLog(
   blobs: Blobs,
   head: VolumeHead,
   segment: SegmentId,
-): Promise<Buffer> {
+): Promise<{ readonly batches: Buffer; readonly isCut: boolean }> {
   const fence = { scope: head.id, epoch: head.epoch };
-  const batches = await blobs.fenced.readJournal(segmentBlobId(segment), fence);
-  return batches.length > 0 ? Buffer.concat(batches) : await readTail(blobs, segment, fence);
+  const { records, isCut } = await blobs.fenced.readJournal(segmentBlobId(segment), fence);
+  const batches =
+    records.length > 0 ? Buffer.concat(records) : await readTail(blobs, segment, fence);
+  return { batches, isCut };
 }
 
 export async function deleteReplicatedLog(blobs: Blobs, segment: SegmentId): Promise<void> {

@@ -39,7 +39,8 @@ function damage({ contents, blobs }: MemoryStore, badAt: number): void {
     const [bytes, bad] = [await read(id, offset, length), ranges.get(id)];
     if (bad === undefined) return bytes;
     const end = offset + bytes.length;
-    const isHit = blockOf(offset) <= blockOf(bad.until - 1) && blockOf(bad.from) <= blockOf(end - 1);
+    const isHit =
+      blockOf(offset) <= blockOf(bad.until - 1) && blockOf(bad.from) <= blockOf(end - 1);
     if (!isHit && end < (contents.get(id)?.length ?? 0)) return bytes;
     throw new Failure('corrupt', 'blob-corrupt', 'The blob is corrupt');
   };

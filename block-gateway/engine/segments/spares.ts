@@ -35,9 +35,15 @@ export async function findSpare(
   return undefined;
 }
 
+/** Spares are written after their original and deleted before it, so the original is then lost. */
+export async function hasOnlySpares(blobs: Blobs, id: string): Promise<boolean> {
+  const ids = [id, ...spareBlobIds(id)];
+  const [original, ...spares] = await Promise.all(ids.map((one) => blobs.fenced.exists(one)));
+  return !original && spares.includes(true);
+}
+
 /** With more replicas, former spares are left to garbage collection. */
 export async function deleteWithSpares(blobs: Blobs, id: string): Promise<void> {
-  if (blobs.isSingleCopy === true)
-    for (const spare of spareBlobIds(id)) await blobs.delete(spare);
+  if (blobs.isSingleCopy === true) for (const spare of spareBlobIds(id)) await blobs.delete(spare);
   await blobs.delete(id);
 }

@@ -109,7 +109,7 @@ async function* lostLogs({ lostLogs: logs }: GatewayCalls): Differences {
       id: volumeId,
       kind: 'changed',
       projectId: project,
-      detail: `${JSON.stringify(name)} was open with durability local, and has lost its last flushed writes, if any, with the data folder`,
+      detail: `${JSON.stringify(name)} has lost its last flushed writes, if any, with the only copy of its write log`,
       adopt: () => logs.accept(contentId).then(() => 'kept as it is'),
     };
 }

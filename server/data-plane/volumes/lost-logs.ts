@@ -58,7 +58,7 @@ export function lostLogFinding({ volumeId, name, project, foundUs }: LostLog): F
     volume: name,
     projectId: project,
     what: `the last flushed writes, if any, of volume ${name === volumeId ? name : `${name} (${volumeId})`}`,
-    cause: `it was open with durability local, and its write log in the data folder was gone at ${new Date(foundUs / 1000).toISOString()}`,
+    cause: `it was not closed cleanly, and the only copy of its write log was damaged or gone at ${new Date(foundUs / 1000).toISOString()}`,
     remedy: `check the data of its client, which sees an earlier state. Then run \`pileus backup review adopt ${volumeId}\``,
   };
 }
