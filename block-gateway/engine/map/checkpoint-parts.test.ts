@@ -1,6 +1,6 @@
 /** The spare copies of checkpoints, in a ring with one replica. */
 import { expect, test } from 'vitest';
-import { assert, seededRandom } from '#common';
+import { assert, Failure, seededRandom } from '#common';
 import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 import { assessManifest } from '../../volumes/verify/assess-manifest.ts';
 import { findHead } from '../head/head-row.ts';
@@ -37,6 +37,19 @@ test('a part that is gone is read from its spare copy, and verification restores
     contents.has(one) ? { state: 'intact', isFound: true } : { state: 'lost', isFound: false },
   );
   expect([damaged.size, contents.has(id)]).toEqual([0, true]);
+});
+
+test('a checkpoint succeeds on a disk that has no room for its spares', async () => {
+  const { world, volume } = await written();
+  const { tables, blobs } = world.store;
+  const spares = spareBlobIds(checkpointBlobId(volumeId, { epoch: volume.epoch, serial: 1 }, 0));
+  const { put } = blobs;
+  blobs.put = async (chunks, options) => {
+    if (!spares.includes(options?.id ?? '')) return await put(chunks, options);
+    throw new Failure('busy', 'device-full', 'The storage is full');
+  };
+  await volume.close();
+  expect((await findHead(tables, volumeId))?.checkpoint?.serial).toBe(1);
 });
 
 test('recovery deletes all copies of a checkpoint that the head never named', async () => {

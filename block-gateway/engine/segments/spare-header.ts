@@ -8,7 +8,6 @@ import type { BlobOptions, Blobs } from '#quorum';
 import { bytesOf, cacheBlockBytes } from '../units.ts';
 import { segmentHeaderBytesMax, segmentHeaderLength } from './segment-format.ts';
 import { findSpare, putSpares } from './spares.ts';
-import { isDeviceFull } from './store-space.ts';
 
 const magic = 0x48535650; // "PVSH"
 /** The last four bytes are unused, because a device refuses the last byte of a corrupt blob. */
@@ -32,13 +31,7 @@ export async function putSpareHeaders(
   [header, ...rest]: readonly Buffer[],
   options: Pick<BlobOptions, 'fence' | 'disks'> & { readonly id: string },
 ): Promise<void> {
-  if (header === undefined || !isSmall(rest)) return;
-  try {
-    await putSpares(blobs, [header], options);
-  } catch (error) {
-    // A full disk needs its reserve for freeing space, and the segment itself is stored.
-    if (!isDeviceFull(error)) throw error;
-  }
+  if (header !== undefined && isSmall(rest)) await putSpares(blobs, [header], options);
 }
 
 /** The result begins with the header, which the caller decodes and so verifies. */

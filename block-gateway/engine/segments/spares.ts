@@ -8,6 +8,7 @@ import type { BlobOptions, Blobs } from '#quorum';
 import { bytesOf, pageBytes } from '../units.ts';
 import { spareBlobIds } from './blob-names.ts';
 import { readBlob } from './read-blob.ts';
+import { isDeviceFull } from './store-space.ts';
 
 /** `options.id` names the original. */
 export async function putSpares(
@@ -17,7 +18,12 @@ export async function putSpares(
 ): Promise<void> {
   if (blobs.isSingleCopy !== true) return;
   assert(bytesOf(chunks) >= pageBytes, 'a bad block cannot reach across a spare');
-  for (const id of spareBlobIds(options.id)) await blobs.put(chunks, { ...options, id });
+  try {
+    for (const id of spareBlobIds(options.id)) await blobs.put(chunks, { ...options, id });
+  } catch (error) {
+    // The original is stored, and a full disk needs it to free space.
+    if (!isDeviceFull(error)) throw error;
+  }
 }
 
 /** Undefined if no spare is intact. */
