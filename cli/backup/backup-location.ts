@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { Failure, systemClock, systemRandom } from '#common';
+import { unreadableFile } from '#common/documents/operator-file';
 import { endpointFrom } from './aws-environment.ts';
 import { BucketBackup } from './bucket-backup.ts';
 
@@ -31,8 +32,16 @@ export async function openBackupLocation(
     );
   return {
     write: (bytes) => writeWhole(address, bytes),
-    read: () => fs.createReadStream(address),
+    read: () => readWhole(address),
   };
+}
+
+async function* readWhole(path: string): AsyncGenerator<Buffer> {
+  try {
+    yield* fs.createReadStream(path);
+  } catch (error) {
+    throw unreadableFile(path, error);
+  }
 }
 
 /** The file gets its final name only after it is complete and synced. */

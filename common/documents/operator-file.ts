@@ -16,12 +16,7 @@ export function readSmallFile(path: string, files = systemFiles, bytesMax = mib)
     // One extra byte detects an oversized file, even one without a size such as a pipe.
     bytes = readUpTo(files, path, bytesMax + 1);
   } catch (error) {
-    const code = systemCodeOf(error);
-    if (code === undefined) throw error;
-    const message = `${path} ${causes[code] ?? `cannot be read (${code})`}`;
-    throw new Failure(code === 'ENOENT' ? 'missing' : 'invalid', 'file-unreadable', message, {
-      cause: error,
-    });
+    throw unreadableFile(path, error);
   }
   if (bytes.length > bytesMax) throw tooLarge(path, bytesMax);
   return bytes;
@@ -49,6 +44,15 @@ const tooLarge = (name: string, bytesMax: number) =>
     'unreadable-text',
     `${name} is larger than ${bytesMax / mib} MiB, the limit. Check that it is the right file`,
   );
+
+/** Names the file and the cause of a system's error. Other errors stay as they are. */
+export function unreadableFile(path: string, error: unknown): unknown {
+  const code = systemCodeOf(error);
+  if (code === undefined) return error;
+  const message = `${path} ${causes[code] ?? `cannot be read (${code})`}`;
+  const kind = code === 'ENOENT' ? 'missing' : 'invalid';
+  return new Failure(kind, 'file-unreadable', message, { cause: error });
+}
 
 const causes: Readonly<Record<string, string>> = {
   ENOENT: 'does not exist',
