@@ -132,7 +132,7 @@ function parseName(text: string): { subsystem: Subsystem; id: string | undefined
   if (subsystem !== undefined) return { subsystem, id };
   throw new AdminFailure(
     'NotImplemented',
-    `Pileus serves \`mc admin config\` for notify_ and audit_ with ${Object.keys(keyMappings).join(', ')}. For Redis, see \`pileus target --help\`, and for the rest \`pileus settings --help\`.`,
+    `This subsystem is not implemented. Pileus serves \`mc admin config\` for notify_ and audit_ with ${Object.keys(keyMappings).join(', ')}. For Redis, see \`pileus target --help\`, and for the rest \`pileus settings --help\`.`,
   );
 }
 
