@@ -410,13 +410,11 @@ export class VolumesOfGateway implements Volumes {
     checkReady(head);
     const mode = head.sealed === true ? 'ro' : (request.mode ?? 'rw');
     const credentials = await this.attachments.attach({ ...request, mode });
-    try {
-      // A concurrent deletion of the volume may have missed this attachment.
-      checkReady(await this.head(request.volume));
-    } catch (error) {
-      await this.attachments.revoke(request.volume, credentials.id);
-      throw error;
-    }
+    // A concurrent deletion may have missed the attachment. A failed read revokes nothing, since
+    // the attachment may be older than this request, and in use.
+    const after = await findCurrentHead(this.options.tables, request.volume);
+    if (after?.state !== 'ready') await this.attachments.revoke(request.volume, credentials.id);
+    checkReady(requireHead(after, request.volume));
     return credentials;
   }
 
