@@ -88,6 +88,7 @@ export function openStore(
     openDevice({
       ...location,
       hasPeers: () => isReplicated(loadMap(folder)),
+      hasCopies: () => isWhollyReplicated(loadMap(folder)),
       settings: settings.storage,
       disk,
       backgroundPacer,
@@ -118,4 +119,11 @@ export function followCluster({ metrics }: StoreContext, cluster: KnownCluster):
 /** The ring decides, since `cloud.replicas` shapes only the first. Without a map, assume true. */
 export function isReplicated(map: ClusterMap | undefined): boolean {
   return map === undefined || Math.max(map.ring.replicaCount, map.next?.replicaCount ?? 0) > 1;
+}
+
+type Counted = Pick<ClusterMap['ring'], 'replicaCount'>;
+
+/** While the count rises from one replica or falls to one, some partitions have a single copy. */
+export function isWhollyReplicated(map: { ring: Counted; next?: Counted } | undefined): boolean {
+  return map === undefined || Math.min(map.ring.replicaCount, map.next?.replicaCount ?? 2) >= 2;
 }

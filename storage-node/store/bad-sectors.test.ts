@@ -1,5 +1,5 @@
 /** A store without other replicas, whose disk cannot read some sectors. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   CountedDevice,
   contentOf,
@@ -22,14 +22,14 @@ const [object, settings] = [rowIn('object'), rowIn('control-record')];
 const corrupt = { kind: 'corrupt' };
 
 /** Only the newest log file is readable. */
-async function damaged(hasPeers = () => false) {
+async function damaged(hasPeers = () => false, hasCopies = hasPeers) {
   const world = new CountedDevice();
   const first = await world.open({ hasPeers: false });
   for (const row of [object, settings]) await first.acceptRow(row);
   await putBlobs(first, [1], inFileBytes);
   await putBlobs(first, [2, 3], inLogBytes);
   await first.close();
-  const device = await world.open({ hasPeers });
+  const device = await world.open({ hasPeers, hasCopies });
   const pathsIn = async (folder: string) =>
     (await world.disk.list(folder)).map(({ name }) => `${folder}/${name}`).sort();
   const logs = await pathsIn('/device/log');
@@ -42,6 +42,14 @@ async function damaged(hasPeers = () => false) {
   ];
   const listed = async () => (await device.survey({ what: 'quarantined', limit: 9 })).quarantined;
   return { world, device, reads, listed, logs };
+}
+
+async function scrub(device: Awaited<ReturnType<CountedDevice['open']>>) {
+  let after: string | undefined;
+  do
+    after = (await device.survey({ what: 'scrub', ...(after && { after }), bytesMax: 2 ** 20 }))
+      .next;
+  while (after !== undefined);
 }
 
 test('what cannot be read counts as corrupt, until it is stored again', async () => {
@@ -75,11 +83,7 @@ test.each([
   let hasPeers = hadPeers;
   const { world, device, reads, listed } = await damaged(() => hasPeers);
   hasPeers = false;
-  let after: string | undefined;
-  do
-    after = (await device.survey({ what: 'scrub', ...(after && { after }), bytesMax: 2 ** 20 }))
-      .next;
-  while (after !== undefined);
+  await scrub(device);
   expect(await listed()).toMatchObject([{ blob: {} }, { blob: {} }, { row: object.key }]);
   world.unreadable.clear();
   const probe = (at: number, bytes: number) => device.readBlob(keyOf(at), bytes - 1, 1);
@@ -87,6 +91,26 @@ test.each([
   await world.clock.advance(60_000);
   await Promise.all([probe(1, inFileBytes), probe(2, inLogBytes), reads[0]?.()]);
   expect(await listed()).toEqual([]);
+});
+
+test('the scrub keeps an unreadable record while the first peer is being filled', async () => {
+  const { world, device, reads } = await damaged(
+    () => true,
+    () => false,
+  );
+  await scrub(device);
+  world.unreadable.clear();
+  await world.clock.advance(60_000);
+  const contents = [body, contentOf(1, inFileBytes), contentOf(2, inLogBytes)];
+  expect(await Promise.all(reads.map((read) => read()))).toEqual(contents);
+});
+
+test('a read of an absent blob does not load the ring', async () => {
+  const hasPeers = vi.fn(() => true);
+  const { device } = await damaged(hasPeers);
+  hasPeers.mockClear();
+  await expect(device.readBlob(keyOf(9), 0, 1)).rejects.toMatchObject({ kind: 'missing' });
+  expect(hasPeers).not.toHaveBeenCalled();
 });
 
 test('nothing counts as corrupt while the whole disk fails', async () => {

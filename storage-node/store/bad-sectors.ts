@@ -21,7 +21,8 @@ export interface BadSectorParts {
   readonly log: Log;
   readonly logger: Logger;
   readonly clock: Clock;
-  hasPeers(): boolean;
+  /** Whether other devices already have a copy of every record. It may read a file. */
+  hasCopies(): boolean;
 }
 
 interface Range {
@@ -51,6 +52,11 @@ export class BadSectors {
     return this.records.size;
   }
 
+  /** Without copies, unreadable data is not quarantined, since a later read may succeed. */
+  hasCopies(): boolean {
+    return this.parts.hasCopies();
+  }
+
   has(name: string): boolean {
     return this.records.has(name);
   }
@@ -72,7 +78,7 @@ export class BadSectors {
 
   /** Fails as `corrupt` for a bad sector, and otherwise with the read's own error. */
   async fail(name: string, error: unknown, range = wholeRecord): Promise<never> {
-    if (this.parts.hasPeers()) throw error;
+    if (!isDiskError(error) || this.hasCopies()) throw error;
     await this.checkIsLocal(error);
     this.add(name, range);
     throw unreadable(name);
@@ -89,7 +95,7 @@ export class BadSectors {
    */
   async checkIsLocal(error: unknown): Promise<void> {
     const { log, logger } = this.parts;
-    if (!isFailure(error) || error.code !== 'disk-error') throw error;
+    if (!isDiskError(error)) throw error;
     const tail = log.pin(log.lastNumber);
     if (tail === undefined) throw error;
     const block = alignedPool.take(directBlockBytes);
@@ -102,6 +108,8 @@ export class BadSectors {
     logger.error({ err: error }, 'the disk has a sector that cannot be read');
   }
 }
+
+const isDiskError = (error: unknown): boolean => isFailure(error) && error.code === 'disk-error';
 
 const unreadable = (name: string): Failure =>
   name.startsWith('b')

@@ -88,6 +88,8 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly replaced?: boolean;
   /** With other replicas, a store that detects lost data serves no reads until refilled. */
   readonly hasPeers?: boolean | (() => boolean);
+  /** Whether peers have every record, unlike while the first is filled. Defaults to `hasPeers`. */
+  readonly hasCopies?: () => boolean;
   /** Defaults to LevelDB in the store's folder. */
   readonly index?: IndexStorage | undefined;
   readonly indexSite?: IndexLocator | undefined;
@@ -319,7 +321,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     log,
     logger: options.log,
     clock,
-    hasPeers: options.hasPeers,
+    hasCopies: options.hasCopies ?? options.hasPeers,
   });
   const rows = new Rows({
     badSectors,
@@ -388,7 +390,6 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     heads,
     slots,
     logger: options.log,
-    hasPeers: options.hasPeers,
     onIndexDamage,
     onDeadDamage: (file) => compaction.renew(file),
   });

@@ -35,8 +35,6 @@ export interface ScrubParts extends LogRecordParts {
   readonly heads: RecordHeads;
   readonly slots: Slots;
   readonly badSectors: BadSectors;
-  /** Without peers, unreadable data is not quarantined, since a later read may succeed. */
-  hasPeers(): boolean;
   readonly onIndexDamage: () => void;
   readonly onDeadDamage: (file: number) => void;
 }
@@ -203,11 +201,11 @@ export class Scrub {
       return { bytes: text.length, good: false };
     }
     if (row.lost) return unread;
-    const { rows, hasPeers, badSectors } = this.parts;
+    const { rows, badSectors } = this.parts;
     const key = rowKeyOf(name);
     const onUnreadable = async () => {
       if (await rows.rewrite(key, row, { meta: undefined, body: undefined })) return;
-      if (hasPeers()) await rows.records.quarantine(key, row);
+      if (badSectors.hasCopies()) await rows.records.quarantine(key, row);
       else badSectors.add(name);
     };
     return this.ifSuspect(row, recordLength(row), () => rows.verify(key, row), onUnreadable);
@@ -222,7 +220,8 @@ export class Scrub {
     if (blob.lost) return unread;
     const verify = () => this.isWhole(name, blob);
     const quarantine = async () => {
-      if (this.parts.hasPeers()) await this.parts.blobs.quarantine(blobKeyOf(name), blob);
+      if (this.parts.badSectors.hasCopies())
+        await this.parts.blobs.quarantine(blobKeyOf(name), blob);
     };
     if (blob.slot === 0 || this.suspects.has(blob))
       return this.ifSuspect(blob, blob.length, verify, quarantine);
