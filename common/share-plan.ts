@@ -47,6 +47,18 @@ export interface ShareServers {
   serve(plan: readonly PlannedShare[]): Promise<readonly ShareReport[]>;
 }
 
+/** In place of terms that the storage has not confirmed, which a restore may have made too wide. */
+export const unconfirmedTerms = { revision: 0, smb: false, networks: [] } as const;
+
+/** A machine goes on serving an unconfirmed share as before, and otherwise opens it to nobody. */
+export function followingPlan(before: readonly PlannedShare[], sent: readonly PlannedShare[]) {
+  return sent.map((share) =>
+    share.revision === unconfirmedTerms.revision
+      ? (before.find(({ id }) => id === share.id) ?? share)
+      : share,
+  );
+}
+
 /** A name is written into the daemons' configuration, where these few have a meaning. */
 export const isShareName = (name: string): boolean =>
   /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/.test(name) &&

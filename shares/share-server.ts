@@ -3,7 +3,12 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { assert, ifThere, messageOf, startJob, type WakeableJob } from '#common';
 import { mountedDevice } from '#common/mounts/file-system';
-import { isShareName, type PlannedShare, type ShareReport } from '#common/share-plan';
+import {
+  followingPlan,
+  isShareName,
+  type PlannedShare,
+  type ShareReport,
+} from '#common/share-plan';
 import {
   ensureFeature,
   installPackages,
@@ -66,7 +71,8 @@ export class ShareServer {
     });
   }
 
-  serve(plan: readonly PlannedShare[]): Omit<ShareReport, 'machine'> {
+  serve(sent: readonly PlannedShare[]): Omit<ShareReport, 'machine'> {
+    const plan = followingPlan(this.plan ?? [], sent);
     for (const { name } of plan) assert(isShareName(name), 'a share has a valid name');
     if (JSON.stringify(plan) !== JSON.stringify(this.plan))
       for (const job of Object.values(this.jobs)) job.wake();

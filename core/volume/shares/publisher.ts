@@ -2,13 +2,19 @@
 
 import {
   type Clock,
+  type Failure,
   isFailure,
   type Logger,
   startJob,
   type WakeableJob,
   type WorkObservers,
 } from '#common';
-import type { PlannedShare, ShareReport, ShareServers } from '#common/share-plan';
+import {
+  type PlannedShare,
+  type ShareReport,
+  type ShareServers,
+  unconfirmedTerms,
+} from '#common/share-plan';
 import type { Db } from '../database.ts';
 import {
   isDiscarded,
@@ -44,6 +50,8 @@ export class SharePublisher {
   private readonly core: PublisherParts;
   /** The terms of each share when they last agreed with the storage. */
   private readonly reconciled = new Map<string, string>();
+  /** Why the storage has not confirmed a share's terms since the start. */
+  private readonly unconfirmed = new Map<string, Failure>();
   private job: WakeableJob | undefined;
   private last: Promise<unknown> = Promise.resolve();
   private planned = 0;
@@ -79,6 +87,8 @@ export class SharePublisher {
   /** Returns when the share's row has any newer terms of the storage. */
   async reconcile(id: string): Promise<void> {
     if (!this.reconciled.has(id)) await this.publish();
+    const failure = this.unconfirmed.get(id);
+    if (failure !== undefined) throw failure;
   }
 
   async close(): Promise<void> {
@@ -102,10 +112,11 @@ export class SharePublisher {
     for (const row of rows) {
       const isSettled =
         served.some(({ id }) => id === row.id) && this.reconciled.get(row.id) === row.share_json;
-      plan.push(await this.planOf(isSettled ? row : await this.reconciledRow(row)));
+      const share = await this.planOf(isSettled ? row : await this.reconciledRow(row));
+      plan.push(this.unconfirmed.has(row.id) ? { ...share, ...unconfirmedTerms } : share);
     }
-    for (const id of this.reconciled.keys())
-      if (!all.some((row) => row.id === id)) this.reconciled.delete(id);
+    for (const known of [this.reconciled, this.unconfirmed])
+      for (const id of known.keys()) if (!all.some((row) => row.id === id)) known.delete(id);
     this.planned = all.length;
     this.reports = await this.access.serve(plan);
   }
@@ -115,11 +126,11 @@ export class SharePublisher {
     try {
       const present = await reconcileShare(this.core, row);
       this.reconciled.set(row.id, present.share_json);
+      this.unconfirmed.delete(row.id);
       return present;
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      // The row may admit networks that were removed, so the machines keep their plan.
-      if (error.kind === 'unreachable' && !this.reconciled.has(row.id)) throw error;
+      if (!this.reconciled.has(row.id)) this.unconfirmed.set(row.id, error);
       // As while it is being restored. Its server reports that, and the other shares go on.
       return row;
     }

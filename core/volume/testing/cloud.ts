@@ -19,6 +19,7 @@ import type { ExportListeners } from '../exports/listeners.ts';
 import { volumeMigrations } from '../migrations/index.ts';
 import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
 import { volumeSettings } from '../settings.ts';
+import type { ShareAccess } from '../shares/publisher.ts';
 import { currentVolumeUsage } from '../status/usage.ts';
 import { type BlockStorage, createBlockStorage } from '../volume-service.ts';
 import { type MemoryEngine, memoryEngine } from './memory-engine.ts';
@@ -95,6 +96,7 @@ export async function startVolumeCloud(
     readonly clock?: Clock;
     readonly serversOf?: VolumeCoreOptions['serversOf'];
     readonly users?: Users;
+    readonly shares?: ShareAccess;
     /** The containers that count as being outside the cloud. */
     readonly backupTargets?: Readonly<Record<string, { readonly passphrase?: string }>>;
   } = {},
@@ -124,6 +126,7 @@ export async function startVolumeCloud(
       const { service, ...storage } = await createBlockStorage({
         ...parts,
         regions: life.regions,
+        ...(life.shares && { shares: life.shares }),
         serversOf: life.serversOf ?? (async () => []),
         users: life.users ?? lastingUsers,
         engine: life.gateway ?? engine,
