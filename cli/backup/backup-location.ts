@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
-import { Failure, systemClock, systemRandom } from '#common';
+import { Failure, systemClock, systemCodeOf, systemRandom } from '#common';
 import { unreadableFile } from '#common/documents/operator-file';
 import { endpointFrom } from './aws-environment.ts';
 import { BucketBackup } from './bucket-backup.ts';
@@ -47,17 +47,23 @@ async function* readWhole(path: string): AsyncGenerator<Buffer> {
 /** The file gets its final name only after it is complete and synced. */
 async function writeWhole(path: string, bytes: AsyncIterable<Buffer>): Promise<void> {
   const draft = `${path}.new`;
-  const file = await fs.promises.open(draft, 'w', 0o600);
+  const unwritable = (cause: unknown): never => {
+    const code = systemCodeOf(cause);
+    if (code === undefined) throw cause;
+    const message = `${path} cannot be written (${code}). Name a file in a writable folder with free space`;
+    throw new Failure('invalid', 'file-unwritable', message, { cause });
+  };
+  const file = await fs.promises.open(draft, 'w', 0o600).catch(unwritable);
   try {
-    for await (const chunk of bytes) await file.writeFile(chunk);
-    await file.sync();
+    for await (const chunk of bytes) await file.writeFile(chunk).catch(unwritable);
+    await file.sync().catch(unwritable);
+    await fs.promises.rename(draft, path).catch(unwritable);
   } catch (error) {
     fs.rmSync(draft, { force: true });
     throw error;
   } finally {
     await file.close();
   }
-  fs.renameSync(draft, path);
   const parent = await fs.promises.open(dirname(path), 'r');
   await parent.sync().finally(() => parent.close());
 }
