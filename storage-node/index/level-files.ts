@@ -1,5 +1,5 @@
 /** Verifies LevelDB's files. The binding does not, and would report a corrupt key as missing. */
-import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
+import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath } from '#common';
 import type { FilesChecked } from './index-store.ts';
 import { type BlockHandle, handlesIn, readFooter, tableFooterBytes } from './level-table.ts';
 
@@ -9,14 +9,21 @@ const recordHeadBytes = 7;
 const trailerBytes = 5;
 const readBytes = 1024 * 1024;
 
+export type ReadableFile = Pick<DiskFile, 'path' | 'read' | 'size' | 'close'>;
+
+/** Lets the caller decide what a failed read of the file returns. */
+export type WrapFile = (file: DiskFile) => ReadableFile;
+
 export class LevelFiles {
   private readonly disk: Disk;
   private readonly folder: string;
+  private readonly wrap: WrapFile;
   /** Tables that had no footer at the last check, with their sizes then. */
   private unfinished = new Map<string, number>();
 
-  constructor(disk: Disk, folder: string) {
+  constructor(disk: Disk, folder: string, wrap: WrapFile = (file) => file) {
     this.disk = disk;
+    this.wrap = wrap;
     this.folder = folder;
   }
 
@@ -25,10 +32,22 @@ export class LevelFiles {
     const { disk, folder } = this;
     const current = joinPath(folder, 'CURRENT');
     if (!(await disk.exists(current))) return;
-    const name = (await readWhole(disk, current, 1024)).toString('latin1');
+    const name = (await this.readWhole(current, 1024)).toString('latin1');
     const path = joinPath(folder, name.trimEnd());
     if (!/^MANIFEST-\d+\n$/.test(name) || !(await disk.exists(path))) throw damaged(current);
-    checkRecords(await readWhole(disk, path, manifestBytesMax), path);
+    checkRecords(await this.readWhole(path, manifestBytesMax), path);
+  }
+
+  private async readWhole(path: string, bytesMax: number): Promise<Buffer> {
+    const file = this.wrap(await this.disk.open(path, 'read'));
+    try {
+      const size = await file.size();
+      if (size > bytesMax) refuse(file);
+      const whole = Buffer.alloc(size);
+      return whole.subarray(0, await file.read(whole, 0));
+    } finally {
+      await file.close();
+    }
   }
 
   /** The names of LevelDB's write-ahead logs, whose entries are not in any table yet. */
@@ -65,9 +84,9 @@ export class LevelFiles {
 
   /** Returns the file's size if it has no footer. */
   private async checkTable(path: string): Promise<number | undefined> {
-    let file: DiskFile;
+    let file: ReadableFile;
     try {
-      file = await this.disk.open(path, 'read');
+      file = this.wrap(await this.disk.open(path, 'read'));
     } catch (error) {
       // LevelDB has compacted the table meanwhile.
       if (isFailure(error, 'missing')) return undefined;
@@ -114,7 +133,7 @@ function checkRecords(bytes: Buffer, path: string): void {
 }
 
 async function checkBlocks(
-  file: DiskFile,
+  file: ReadableFile,
   footer: readonly BlockHandle[],
   size: number,
 ): Promise<void> {
@@ -138,7 +157,7 @@ async function checkBlocks(
   }
 }
 
-async function readBlock(file: DiskFile, handle: BlockHandle, size: number): Promise<Buffer> {
+async function readBlock(file: ReadableFile, handle: BlockHandle, size: number): Promise<Buffer> {
   const length = handle.length + trailerBytes;
   if (handle.offset + length > size) refuse(file);
   const block = Buffer.allocUnsafe(length);
@@ -147,11 +166,11 @@ async function readBlock(file: DiskFile, handle: BlockHandle, size: number): Pro
   return block.subarray(0, handle.length + 1);
 }
 
-function checkBlock(block: Buffer, file: DiskFile): void {
+function checkBlock(block: Buffer, file: ReadableFile): void {
   const sumAt = block.length - 4;
   if (!isSummed(block.subarray(0, sumAt), block.readUInt32LE(sumAt))) refuse(file);
 }
 
-function refuse(file: DiskFile): never {
+function refuse(file: ReadableFile): never {
   throw damaged(file.path);
 }

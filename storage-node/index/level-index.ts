@@ -18,7 +18,7 @@ import {
   LocalEngine,
   processEnded,
 } from './level-engine.ts';
-import { LevelFiles } from './level-files.ts';
+import { LevelFiles, type WrapFile } from './level-files.ts';
 import { type EnsureProcess, RemoteEngine } from './process/remote-engine.ts';
 import { bytesOfTables, tablesToCheckFirst } from './start-tables.ts';
 import { unmapTables } from './unmapped-tables.ts';
@@ -35,6 +35,8 @@ export interface LevelOptions {
   readonly freeSpace?: () => Promise<boolean>;
   /** The store has the only replica of its data. */
   readonly isAlone?: boolean;
+  /** Applies to the files that are read for their verification. */
+  readonly wrapFile?: WrapFile;
 }
 
 /** Decides where the index of a store is kept, and which process runs LevelDB for it. */
@@ -107,7 +109,7 @@ export function levelIndex(disk: Disk, path: string, options: LevelOptions): Ind
       const ensureProcess = await site.processOf(folder);
       const index = new LevelIndex({
         engine: ensureProcess ? new RemoteEngine(ensureProcess) : new LocalEngine(),
-        files: new LevelFiles(disk, folder),
+        files: new LevelFiles(disk, folder, options.wrapFile),
         options: { path: folder, cacheBytes, writeBufferBytes, tablesMax, createIfMissing: true },
         site,
         isAlone: options.isAlone,

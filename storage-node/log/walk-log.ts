@@ -35,7 +35,7 @@ export interface WalkRange {
 
 /** Yields the records of the range, and resynchronizes at the next valid header after a gap. */
 export async function* walkLog(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read'>,
   range: WalkRange,
   seed: number,
 ): AsyncGenerator<LogItem> {

@@ -7,18 +7,21 @@
 import {
   alignedPool,
   type Clock,
+  type Disk,
+  type DiskFile,
   directBlockBytes,
   type Failure,
   giveBack,
   isFailure,
+  joinPath,
   type Logger,
 } from '#common';
 import { blobCorrupt, rowCorrupt } from '../failures.ts';
 import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
-import type { Log } from '../log/log.ts';
 
 export interface BadSectorParts {
-  readonly log: Log;
+  readonly disk: Disk;
+  readonly logFolder: string;
   readonly logger: Logger;
   readonly clock: Clock;
   /** Whether other devices already have a copy of every record. It may read a file. */
@@ -44,17 +47,17 @@ export class BadSectors {
     this.parts = parts;
   }
 
+  /** Without copies, unreadable data is not quarantined, since a later read may succeed. */
+  hasCopies(): boolean {
+    return this.parts.hasCopies();
+  }
+
   get names(): string[] {
     return [...this.records.keys()];
   }
 
   get count(): number {
     return this.records.size;
-  }
-
-  /** Without copies, unreadable data is not quarantined, since a later read may succeed. */
-  hasCopies(): boolean {
-    return this.parts.hasCopies();
   }
 
   has(name: string): boolean {
@@ -91,25 +94,42 @@ export class BadSectors {
   }
 
   /**
-   * Rethrows, unless the error is an I/O error on a disk that can still read its newest log file.
+   * Rethrows, unless the error is an I/O error on a disk that can still read another sector.
+   * Returns a check that the disk reads that sector again. Several are tried, as any may be bad.
    */
-  async checkIsLocal(error: unknown): Promise<void> {
-    const { log, logger } = this.parts;
+  async checkIsLocal(error: unknown): Promise<() => Promise<boolean>> {
+    const { disk, logFolder, logger } = this.parts;
     if (!isDiskError(error)) throw error;
-    const tail = log.pin(log.lastNumber);
-    if (tail === undefined) throw error;
+    for (const { name } of (await disk.list(logFolder)).slice(-2).reverse())
+      for (const place of ['first', 'last'] as const) {
+        const readsOther = () => this.readsBlock(joinPath(logFolder, name), place);
+        if (!(await readsOther())) continue;
+        logger.error({ err: error }, 'the disk has a sector that cannot be read');
+        return readsOther;
+      }
+    throw error;
+  }
+
+  private async readsBlock(path: string, place: 'first' | 'last'): Promise<boolean> {
     const block = alignedPool.take(directBlockBytes);
+    let file: DiskFile | undefined;
     try {
-      await tail.file.read(block, 0, { isDirect: true });
+      file = await this.parts.disk.open(path, 'read');
+      const at = place === 'first' ? 0 : Math.max(0, (await file.size()) - 1);
+      return (await file.read(block, at - (at % directBlockBytes), { isDirect: true })) > 0;
+    } catch (error) {
+      // Compaction may have removed the file.
+      if (isFailure(error, 'unreachable') || isFailure(error, 'missing')) return false;
+      throw error;
     } finally {
       giveBack(block);
-      await log.unpin(tail);
+      await file?.close();
     }
-    logger.error({ err: error }, 'the disk has a sector that cannot be read');
   }
 }
 
-const isDiskError = (error: unknown): boolean => isFailure(error) && error.code === 'disk-error';
+export const isDiskError = (error: unknown): boolean =>
+  isFailure(error) && error.code === 'disk-error';
 
 const unreadable = (name: string): Failure =>
   name.startsWith('b')

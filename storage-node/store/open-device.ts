@@ -58,6 +58,7 @@ import { RowContents } from './rows/row-contents.ts';
 import { RowReader } from './rows/row-reader.ts';
 import { Rows } from './rows/rows.ts';
 import { ScanPacer } from './rows/scan-pacer.ts';
+import { SalvagedFile } from './salvaged-file.ts';
 import { Scrub } from './scrub.ts';
 
 /** The limit on open blob files without `openFilesShare`. */
@@ -123,14 +124,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
         if (guard.isLogLost() && hasPeers()) await markLostLog(disk, folder, identity);
       });
     const guard: FileGuard = new FileGuard({ disk, folder, onLoss });
-    return openWithBallast({
-      ...options,
-      ...watch,
-      wipesIndex,
-      onIndexDamage,
-      guard,
-      hasPeers,
-    });
+    return openWithBallast({ ...options, ...watch, wipesIndex, onIndexDamage, guard, hasPeers });
   };
   // The first store opens while the others are closed.
   if (options.deviceFolder === folder && (await disk.exists(folder)))
@@ -143,6 +137,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
 interface OpenOnceOptions extends OpenDeviceOptions {
   readonly wipesIndex: boolean;
   readonly guard: FileGuard;
+  /** A ring change can lower or raise the number of replicas while the store is open. */
   readonly hasPeers: () => boolean;
   readonly onIndexDamage: (reason: string) => void;
 }
@@ -194,6 +189,8 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     random,
     newMark: options.newMark,
   });
+  const { log: logger, clock, hasCopies = options.hasPeers } = options;
+  const badSectors = new BadSectors({ disk, logFolder, logger, clock, hasCopies });
   const storage =
     options.index ??
     levelIndex(disk, joinPath(folder, 'index'), {
@@ -203,11 +200,12 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       site: options.indexSite,
       tablesMax: settings.indexTablesMax,
       freeSpace: () => space.releaseBallast(),
-      isAlone: !options.hasPeers(),
+      isAlone: !hasCopies(),
+      wrapFile: (file) => new SalvagedFile(file, badSectors),
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(storage, {
-    logger: options.log,
+    logger,
     wipesIndex: options.wipesIndex,
     batchEntries: settings.indexBatchEntries,
     hasLog,
@@ -225,7 +223,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       isDirect: settings.directLog,
       openMax: () => Math.min(openLogFilesMax, Math.ceil(share() / 2)),
     });
-    const parts = { identity, opened, log, refill, space };
+    const parts = { identity, opened, log, refill, space, badSectors };
     if ((await checkLog(parts, options)) === 'matches') return await assemble(options, parts);
   } catch (error) {
     // The first failure is the one to report.
@@ -243,11 +241,12 @@ interface Opened {
   readonly log: Log;
   readonly refill: RefillMark;
   readonly space: Space;
+  readonly badSectors: BadSectors;
 }
 
 async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDevice> {
   const { settings, disk, clock, folder, guard } = options;
-  const { opened, log, identity, refill, space } = from;
+  const { opened, log, identity, refill, space, badSectors } = from;
   const { index, ledger } = opened;
   await space.refresh();
   const seed = seedOf(identity);
@@ -285,6 +284,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const unlisted = await matchFiles(opened, log);
   const recovered = await replayLog(options, from, { committer, registers, blobStates, fences });
   await log.resume(recovered.end);
+  if (recovered.isLastBad) log.leave(log.tailNumber);
   const isClean = opened.clean !== undefined && recovered.records === 0;
   slots = await openSlots(
     {
@@ -317,12 +317,6 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const readMemory = new ReadMemory(settings.readBufferBytes);
   // A separate gate, so that row reads do not queue behind large blob writes.
   const rowReads = new Gate({ name: 'row-reads', inFlightMax: diskCallsMax, waitingMax });
-  const badSectors = new BadSectors({
-    log,
-    logger: options.log,
-    clock,
-    hasCopies: options.hasCopies ?? options.hasPeers,
-  });
   const rows = new Rows({
     badSectors,
     logger: options.log,
@@ -440,7 +434,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
 
 async function replayLog(
   options: OpenOnceOptions,
-  { opened, log, identity, refill }: Opened,
+  { opened, log, identity, refill, badSectors }: Opened,
   { committer, ...parts }: ReplayParts & { readonly committer: Committer },
 ): Promise<Recovered> {
   const { index, ledger, link } = opened;
@@ -454,6 +448,7 @@ async function replayLog(
   const recovered = await recover(
     {
       log,
+      badSectors,
       logger,
       parts,
       seed: seedOf(identity),

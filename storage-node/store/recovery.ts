@@ -10,22 +10,24 @@
  *    index passes it.
  */
 
-import type { Logger } from '#common';
+import { directBlockBytes, type Logger } from '#common';
 import { refusalOf } from '../failures.ts';
-import {
-  checkLogHeader,
-  type Log,
-  type LogFile,
-  type LogPosition,
-  logHeaderBytes,
-} from '../log/log.ts';
+import type { ReadableFile } from '../index/level-files.ts';
+import { checkLogHeader, type Log, type LogPosition, logHeaderBytes } from '../log/log.ts';
 import { matches, recordTypes } from '../log/record.ts';
 import { type LogItem, walkLog } from '../log/walk-log.ts';
+import type { BadSectors } from './bad-sectors.ts';
 import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
 import { effectsOf, type ReplayedRecord, type ReplayParts } from './replay.ts';
 import { isBodyIndexed } from './rows/row-entry.ts';
 import type { RowContent } from './rows/row-records.ts';
+import { SalvagedFile } from './salvaged-file.ts';
+
+interface LogFile {
+  readonly number: number;
+  readonly file: ReadableFile;
+}
 
 /** The total is an estimate, since files are not opened in advance. */
 export interface ReplayProgress {
@@ -35,6 +37,7 @@ export interface ReplayProgress {
 
 export interface RecoveryOptions {
   readonly log: Log;
+  readonly badSectors: BadSectors;
   readonly parts: ReplayParts;
   readonly seed: number;
   readonly logger: Logger;
@@ -57,6 +60,8 @@ export interface RecoveryOptions {
 export interface Recovered {
   readonly end: number;
   readonly records: number;
+  /** The last file has a bad sector, and must get no further records. */
+  readonly isLastBad: boolean;
 }
 
 export type WalkedRecord = Extract<LogItem, { kind: 'record' }>;
@@ -78,9 +83,11 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
   let filesLeft = 0;
   for (const _ of log.numbers(from.file)) filesLeft++;
   let [records, end, group, uncheckedBytes] = [0, 0, options.lastGroup, 0];
+  let isLastBad = false;
   for (const number of log.numbers(from.file)) {
-    const file = log.pin(number);
-    if (file === undefined) continue;
+    const pinned = log.pin(number);
+    if (pinned === undefined) continue;
+    const file = { number, file: new SalvagedFile(pinned.file, options.badSectors) };
     const isLast = --filesLeft === 0;
     try {
       const size = await file.file.size();
@@ -102,8 +109,12 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
       records += replayed.records;
       group = replayed.lastGroup;
       uncheckedBytes += size - start;
+      // The next write repeats the last partial block, which the replay may not have read.
+      if (isLast && end % directBlockBytes > 0 && !options.badSectors.hasCopies())
+        await file.file.read(Buffer.alloc(1), end - 1);
+      isLastBad = file.file.hasBadBlocks && end > 0;
     } finally {
-      await log.unpin(file);
+      await log.unpin(pinned);
     }
     // The last file may not be synced yet.
     if (isLast || uncheckedBytes < options.checkpointBytes) continue;
@@ -111,7 +122,7 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
     uncheckedBytes = 0;
   }
   options.onProgress({ doneBytes: log.sizeBytes, totalBytes: log.sizeBytes });
-  return { end, records };
+  return { end, records, isLastBad };
 }
 
 function checkNotAborted({ signal }: RecoveryOptions): void {

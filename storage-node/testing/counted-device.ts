@@ -40,6 +40,9 @@ export class CountedDevice {
   readonly calls = { open: [] as string[], read: [] as string[], list: [] as string[] };
   openFiles = 0;
   readonly unreadable = new Set<string>();
+  /** By path, the offset of one unreadable block. */
+  readonly badBlocks = new Map<string, number>();
+  failsRead = (): boolean => false;
 
   constructor(disk = new MemoryDisk(), index = new MemoryIndex()) {
     this.disk = disk;
@@ -58,7 +61,10 @@ export class CountedDevice {
         readCached: () => 0,
         read: (...values) => {
           this.calls.read.push(path);
-          if (!this.unreadable.has(path)) return file.read(...values);
+          const [[{ length }, position], bad] = [values, this.badBlocks.get(path)];
+          const isHit = bad !== undefined && position < bad + 4096 && bad < position + length;
+          if (!isHit && !this.unreadable.has(path) && !this.failsRead())
+            return file.read(...values);
           return Promise.reject(new Failure('unreachable', 'disk-error', 'Disk I/O failed'));
         },
         close: () => {

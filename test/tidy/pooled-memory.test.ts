@@ -33,6 +33,7 @@ const bare: Record<string, readonly [number, string]> = {
   'storage-node/store/bad-sectors.ts': [1, staysHere],
   'storage-node/store/blobs/blobs.ts': [1, checksummed],
   'storage-node/store/rows/row-records.ts': [1, checksummed],
+  'storage-node/store/salvaged-file.ts': [1, checksummed],
 };
 
 test('no other code takes bare memory from a pool', () => {
