@@ -1,9 +1,11 @@
 /** A small JSON file behind one line with its format and checksum (docs/formats/positions.md). */
 import { crc32 } from 'node:zlib';
 import { type Disk, readWhole } from '../disk.ts';
-import { isFailure } from '../failure.ts';
+import { isFailure, systemCodeOf } from '../failure.ts';
 
 const fileBytesMax = 16 * 1024 ** 2;
+/** A file that fails this often has a bad sector, and counts as damaged. */
+const attemptsMax = 12;
 
 export function encodeCheckedJson(format: string, value: object): Buffer {
   const body = `${JSON.stringify(value)}\n`;
@@ -25,15 +27,20 @@ export async function findCheckedJson<Value>(
   disk: Disk,
   file: { readonly folder: string; readonly name: string; readonly format: string },
 ): Promise<Value | undefined> {
-  try {
-    const bytes = await readWhole(disk, `${file.folder}/${file.name}`, fileBytesMax);
-    // A killed process may have renamed the file without syncing the directory.
+  for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+    let bytes: Buffer | undefined;
+    try {
+      bytes = await readWhole(disk, `${file.folder}/${file.name}`, fileBytesMax);
+    } catch (error) {
+      if (isFailure(error, 'missing')) return undefined;
+      if (systemCodeOf(error) !== 'EIO') throw error;
+    }
+    // A killed process may have renamed the file without syncing the directory. After a failed
+    // read, the sync also shows that the disk as a whole works.
     await disk.syncDirectory(file.folder);
-    return decodeCheckedJson(file.format, bytes);
-  } catch (error) {
-    if (isFailure(error, 'missing')) return undefined;
-    throw error;
+    if (bytes !== undefined) return decodeCheckedJson(file.format, bytes);
   }
+  return undefined;
 }
 
 const headerOf = (format: string, body: string): string =>

@@ -55,8 +55,13 @@ export function writePrivate(files: Files, path: string, content: string | Uint8
 }
 
 export function writeIfChanged(files: Files, path: string, text: string): void {
-  if (!files.existsSync(path) || files.readFileSync(path, 'utf8') !== text)
-    writePrivate(files, path, text);
+  try {
+    if (files.existsSync(path) && files.readFileSync(path, 'utf8') === text) return;
+  } catch (error) {
+    // A file with a bad sector is replaced too.
+    if (systemCodeOf(error) !== 'EIO') throw error;
+  }
+  writePrivate(files, path, text);
 }
 
 export const entriesOf = (files: Files, path: string): string[] =>

@@ -3,8 +3,9 @@ import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { seededRandom } from '#common';
-import { dataFolder } from './data-folder.ts';
+import { seededRandom, systemFiles } from '#common';
+import { systemError } from '#common/errno';
+import { dataFolder, writeIfChanged } from './data-folder.ts';
 import { restoredFiles, scrubDeviceFiles, scrubFiles } from './file-copies.ts';
 
 const files = {
@@ -94,4 +95,42 @@ test('a file with a zeroed sector is restored, whatever its modification time', 
   fs.rmSync(folder.path('settings.yaml'));
   scrubFiles(folder);
   expect(fs.readdirSync(folder.path('kept', 'files'))).toEqual(['pileus.json']);
+});
+
+test('a file with a bad sector is restored, and so is a copy with one', () => {
+  using temporary = fs.mkdtempDisposableSync(join(os.tmpdir(), 'pileus-kept-'));
+  const real = dataFolder(temporary.path);
+  let badFile: number | undefined;
+  const readFileSync = (...[file, options]: Parameters<typeof fs.readFileSync>) => {
+    const { ino } = typeof file === 'number' ? fs.fstatSync(file) : fs.statSync(file);
+    if (ino === badFile) throw systemError('EIO', 'read', String(file));
+    return fs.readFileSync(file, options);
+  };
+  const folder = { ...real, files: Object.assign({ ...systemFiles }, { readFileSync }) };
+  const write = (text: string, timeS: number) => {
+    fs.writeFileSync(real.path('pileus.json'), text);
+    fs.utimesSync(real.path('pileus.json'), timeS, timeS);
+  };
+  const scrubWithBad = (name: string) => {
+    // The open file keeps its inode from being reused.
+    const file = fs.openSync(real.path(name), 'r');
+    badFile = fs.fstatSync(file).ino;
+    const restored = scrubFiles(folder);
+    const isReplaced = fs.statSync(real.path(name)).ino !== badFile;
+    badFile = undefined;
+    fs.closeSync(file);
+    return { restored, isReplaced, text: fs.readFileSync(real.path('pileus.json'), 'utf8') };
+  };
+  write('first', 1_700_000_000);
+  const kept = { restored: [], isReplaced: false };
+  expect(scrubWithBad('pileus.json'), 'without a copy').toEqual({ ...kept, text: 'first' });
+  expect(scrubFiles(folder)).toEqual([]);
+  const replaced = { restored: [], isReplaced: true, text: 'first' };
+  expect(scrubWithBad('kept/files/pileus.json')).toEqual(replaced);
+  expect(scrubWithBad('pileus.json')).toEqual({ ...replaced, restored: ['pileus.json'] });
+  write('second', 1_700_000_001);
+  expect(scrubWithBad('pileus.json'), 'with an older copy').toEqual({ ...kept, text: 'second' });
+  badFile = fs.statSync(real.path('pileus.json')).ino;
+  writeIfChanged(folder.files, real.path('pileus.json'), 'third');
+  expect(fs.readFileSync(real.path('pileus.json'), 'utf8')).toBe('third');
 });

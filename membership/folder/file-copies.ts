@@ -1,7 +1,7 @@
 /**
  * Copies of the essential small files in `kept/`: the cluster file, the map, keys and device
  * identities. A file is corrupt if its content changed while its modification time did not, or if a
- * sector of it became zeroes. It is then restored from its copy.
+ * sector of it became zeroes or cannot be read. It is then restored from its copy.
  */
 
 import { dirname, join } from 'node:path';
@@ -22,10 +22,18 @@ const restoredMax = 20;
 const everyMs = 20_000;
 /** Modification times are coarse, so a new file can change again with the same time. */
 const settledMs = 2_000;
+const noTime = '0';
 
 interface Version {
   readonly changed: string;
   readonly content: Buffer;
+}
+
+/** A file with a bad sector has no content. */
+type Reading = Version | { readonly changed: string; readonly content: undefined };
+
+interface Copy extends Version {
+  readonly copiedNs: bigint;
 }
 
 interface Occasion {
@@ -85,10 +93,8 @@ export function noteRestored(folder: DataFolder, names: readonly string[]): void
 
 /** The most recently restored files, each as a time and a name. */
 export function restoredFiles(folder: DataFolder): string[] {
-  const path = folder.path('kept', 'restored');
-  return folder.files.existsSync(path)
-    ? folder.files.readFileSync(path, 'utf8').split('\n').filter(Boolean)
-    : [];
+  const content = readFile(folder, folder.path('kept', 'restored'))?.content;
+  return content?.toString().split('\n').filter(Boolean) ?? [];
 }
 
 export function startFileScrubber(
@@ -133,22 +139,33 @@ function namesIn(folder: DataFolder): string[] {
 function keepFile(
   folder: DataFolder,
   name: string,
-  current: Version | undefined,
+  current: Reading | undefined,
   { isStopping = false }: Occasion,
 ): boolean {
   const path = folder.path(name);
   const copyPath = folder.path('kept', 'files', name);
   if (current === undefined) return false;
   const copy = readCopy(folder, copyPath);
-  const isSame = copy?.content.equals(current.content) === true;
+  const isSame = copy !== undefined && current.content?.equals(copy.content) === true;
   if (isSame && copy?.changed === current.changed) return false;
-  const isRotten =
-    !isSame && copy !== undefined && (copy.changed === current.changed || hasZeroedSector(current));
+  const isRotten = !isSame && copy !== undefined && isDamaged(current, copy);
   if (isRotten) writePrivate(folder.files, path, copy.content);
   const now = isRotten ? readFile(folder, path) : current;
-  if (now !== undefined && isSettled(folder, now)) writeCopy(folder, copyPath, now);
-  else if (now !== undefined && isStopping) writeCopy(folder, copyPath, { ...now, changed: '0' });
+  if (now?.content === undefined) return isRotten;
+  if (isSettled(folder, now)) writeCopy(folder, copyPath, now);
+  else if (isStopping) writeCopy(folder, copyPath, { ...now, changed: noTime });
   return isRotten;
+}
+
+/** An unreadable file that is newer than its copy stays, because the error may pass. */
+function isDamaged(current: Reading, copy: Copy): boolean {
+  if (copy.changed === current.changed) return true;
+  if (current.content !== undefined) return hasZeroedSector(current);
+  return copy.changed === noTime && BigInt(current.changed) <= copy.copiedNs;
+}
+
+function unlessBadSector(error: unknown): undefined {
+  if (systemCodeOf(error) !== 'EIO') throw error;
 }
 
 /**
@@ -169,7 +186,7 @@ function isSettled(folder: DataFolder, { changed }: Version): boolean {
 }
 
 /** Undefined if the path is missing, is not a regular file, or is too large. */
-function readFile(folder: DataFolder, path: string): Version | undefined {
+function readFile(folder: DataFolder, path: string): Reading | undefined {
   let file: number;
   try {
     file = folder.files.openSync(path, 'r');
@@ -180,15 +197,20 @@ function readFile(folder: DataFolder, path: string): Version | undefined {
   try {
     const stat = folder.files.fstatSync(file, { bigint: true });
     if (!stat.isFile() || stat.size > fileBytesMax) return undefined;
-    return { changed: String(stat.mtimeNs), content: folder.files.readFileSync(file) };
+    const changed = String(stat.mtimeNs);
+    try {
+      return { changed, content: folder.files.readFileSync(file) };
+    } catch (error) {
+      return { changed, content: unlessBadSector(error) };
+    }
   } finally {
     folder.files.closeSync(file);
   }
 }
 
 /** The stores of a device are numbered without gaps, and each has an identity. */
-async function readDeviceFiles(folder: DataFolder, device: string): Promise<Map<string, Version>> {
-  const files = new Map<string, Version>();
+async function readDeviceFiles(folder: DataFolder, device: string): Promise<Map<string, Reading>> {
+  const files = new Map<string, Reading>();
   const add = async (name: string) => {
     const version = await readDeviceFile(folder, join(device, name));
     if (version !== undefined) files.set(name, version);
@@ -200,12 +222,12 @@ async function readDeviceFiles(folder: DataFolder, device: string): Promise<Map<
   return files;
 }
 
-async function readDeviceFile(folder: DataFolder, path: string): Promise<Version | undefined> {
+async function readDeviceFile(folder: DataFolder, path: string): Promise<Reading | undefined> {
   try {
     await using file = await folder.files.promises.open(path, 'r');
     const stat = await file.stat({ bigint: true });
     if (!stat.isFile() || stat.size > fileBytesMax) return undefined;
-    return { changed: String(stat.mtimeNs), content: await file.readFile() };
+    return { changed: String(stat.mtimeNs), content: await file.readFile().catch(unlessBadSector) };
   } catch (error) {
     // The device itself reports what is wrong with its disk.
     if (systemCodeOf(error) === undefined) throw error;
@@ -213,13 +235,15 @@ async function readDeviceFile(folder: DataFolder, path: string): Promise<Version
   }
 }
 
-function readCopy(folder: DataFolder, path: string): Version | undefined {
-  const bytes = readFile(folder, path)?.content;
+function readCopy(folder: DataFolder, path: string): Copy | undefined {
+  const { content: bytes, changed: copied = noTime } = readFile(folder, path) ?? {};
   const end = bytes?.indexOf('\n') ?? -1;
   if (bytes === undefined || end < 0) return undefined;
   const [changed = '', sum] = bytes.toString('latin1', magic.length + 1, end).split(' ');
   const content = bytes.subarray(end + 1);
-  return sum === sumOf(changed, content) ? { changed, content } : undefined;
+  return sum === sumOf(changed, content)
+    ? { changed, content, copiedNs: BigInt(copied) }
+    : undefined;
 }
 
 function writeCopy(folder: DataFolder, path: string, { changed, content }: Version): void {

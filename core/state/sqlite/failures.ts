@@ -25,6 +25,8 @@ export function sqliteFailure(error: StatementError): Failure {
         'A related database record is missing or still in use. Check the related resources and retry',
         options,
       );
+    case 8458: // SQLITE_IOERR_CORRUPTFS, which a read of a bad sector returns
+      return new Failure('corrupt', 'state-corrupt', damagedText, options);
   }
   switch (primaryOf(error.sqliteCode)) {
     case 5: // SQLITE_BUSY

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isFailure, systemDisk, VirtualClock } from '#common';
 import { TestDatabase } from '../testing/engines.ts';
 import { fruits, rowOf, type Tables } from '../testing/fruits.ts';
+import { sqliteFailure } from './failures.ts';
 
 let database: TestDatabase;
 beforeEach(() => {
@@ -152,4 +153,9 @@ describe('state on SQLite', () => {
     expect(rows.length).toBeGreaterThanOrEqual(acknowledged);
     expect(rows.map((row) => row.n)).toEqual(rows.map((_, at) => at + 1));
   });
+});
+
+it('counts a bad sector as damage, which a start repairs, but not a failed write', () => {
+  const kindOf = (sqliteCode: number) => sqliteFailure({ message: 'I/O error', sqliteCode }).kind;
+  expect([8458, 778].map(kindOf)).toEqual(['corrupt', 'unreachable']);
 });
