@@ -34,7 +34,9 @@ export async function ensureTable(parts: TableParts, code: Code): Promise<void> 
   };
   if (!isNeeded() || (await findGrowth(parts, [])) === undefined || !isNeeded()) return;
   const { ring } = membership.map;
-  change.begin(withoutAsking(withBalancedTable(ring, width)), 0, ring.partitionCount);
+  change.begin(withoutAsking(withBalancedTable(ring, width)), 0, {
+    partitionsMax: ring.partitionCount,
+  });
   const polling = { clock: membership.clock, everyMs: 50, limitMs: waitMsMax };
   await pollUntil(polling, () => !change.isRunning);
 }

@@ -74,7 +74,8 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
       // Codes that were chosen during the change rely on its target.
       const [before, codes] = [change.finalRing(), codesInUse(parts, origin, ofBuckets)];
       judgeChange({ before, after: origin, sites, codes }).approve(force);
-      change.undo();
+      const { followedDisks } = change.undo();
+      if (followedDisks !== undefined) await setFollowsDisks(membership, followedDisks);
       return progress();
     },
     'ring-add-device': async (args) => addDevice(parts, args),
@@ -92,7 +93,7 @@ export async function applyRing(
     one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
   );
   await checkMayRemove(parts, leaving);
-  await recordChoice(parts.membership, request);
+  const choice = await recordChoice(parts.membership, request);
   checkUnchanged(goal, change.finalRing());
   if (change.isRunning && takesOver)
     await change.redirect(async () => {
@@ -100,17 +101,21 @@ export async function applyRing(
       checkUnchanged(goal, change.finalRing());
       // The running wave may wait for a dead or full device.
       await change.abandonWave(new AbortController().signal);
-      return { target, plannedBytes: plan.bytes };
+      return { target, plannedBytes: plan.bytes, ...choice };
     });
-  else change.begin(target, plan.bytes);
+  else change.begin(target, plan.bytes, choice);
   return plan;
 }
 
-/** Later changes keep a number of replicas that the operator has named. */
+/** Later changes keep the number of replicas that the operator named. Returns the former choice. */
 async function recordChoice(membership: Membership, { replicas }: RingChangeRequest) {
-  const replicasFollowDisks = replicas === 'auto';
-  const isKnown = replicasFollowDisks === (membership.map.replicasFollowDisks === true);
-  if (replicas === undefined || isKnown) return;
+  const followedDisks = membership.map.replicasFollowDisks === true;
+  if (replicas === undefined || followedDisks === (replicas === 'auto')) return {};
+  await setFollowsDisks(membership, !followedDisks);
+  return { followedDisks };
+}
+
+async function setFollowsDisks(membership: Membership, replicasFollowDisks: boolean) {
   const { signal } = new AbortController();
   await membership.change((map) => ({ ...map, replicasFollowDisks }), signal);
 }

@@ -11,6 +11,8 @@ const ChangeFile = Type.Object({
   paused: Type.Boolean(),
   /** An undo has begun, and the change's last wave may still be in the map. */
   abandonsWave: Type.Optional(Type.Boolean()),
+  /** The map's `replicasFollowDisks` before the change, if the change's request has altered it. */
+  followedDisks: Type.Optional(Type.Boolean()),
   /** The initial and the target ring file, in base64. */
   from: Type.String(),
   target: Type.String(),

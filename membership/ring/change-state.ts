@@ -39,6 +39,7 @@ export interface PlannedChange {
   readonly target: ApprovedRing;
   readonly plannedBytes: number;
   readonly partitionsMax?: number;
+  readonly followedDisks?: boolean;
 }
 
 export interface ChangeContext {

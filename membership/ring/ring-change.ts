@@ -43,6 +43,8 @@ export interface RingChangeParts extends EffectParts {
   readonly observers: WorkObservers;
 }
 
+type ChangeOptions = Omit<PlannedChange, 'target' | 'plannedBytes'>;
+
 export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
   new Failure(
     'conflict',
@@ -156,10 +158,10 @@ export class RingChange {
     return change?.state === 'running' && hasDroppedDevice(change, this.parts.membership.map.ring);
   }
 
-  begin(target: ApprovedRing, plannedBytes: number, partitionsMax?: number): void {
+  begin(target: ApprovedRing, plannedBytes: number, how: ChangeOptions = {}): void {
     this.parts.membership.mustLead();
     if (this.isRunning) throw ringChangeRunning();
-    this.record({ target, plannedBytes, ...(partitionsMax && { partitionsMax }) });
+    this.record({ target, plannedBytes, ...how });
   }
 
   pause(): void {
@@ -178,9 +180,11 @@ export class RingChange {
     return ringIn(activeChange(this.state).from);
   }
 
-  undo(): void {
+  /** Returns the change that is being undone. */
+  undo(): ChangeFile {
     this.checkStoppable();
     this.enter(undoing(this.state, this.context()));
+    return activeChange(this.state);
   }
 
   progress(): RingProgress {

@@ -40,6 +40,14 @@ test('a number that the operator gave, or that an older map has, is kept', async
     expect(await applied(store, { weights: { d2: 1, d3: 1 } })).toEqual({ before: 1, after: 1 });
 });
 
+test('an undo also takes back the number that the operator gave', async () => {
+  const store = await oneDisk('auto');
+  await store.apply({ weights: { d2: 1 }, replicas: 1 });
+  await store.undo();
+  await store.repairUntil();
+  expect(await applied(store, { weights: { d2: 1 } })).toEqual({ before: 1, after: 2 });
+});
+
 test('a disk beside a full one adds space, and the number rises once there is room', async () => {
   const store = await oneDisk('auto');
   store.reportFree(0, 0);
