@@ -84,7 +84,10 @@ test('networks, suspended and running servers survive an upgrade of OVN and QEMU
 
   await cloud.down();
   endAll();
-  const up = `mount --bind ${tree}/usr /usr && exec ${launcher} up --data ${cloud.data}`;
+  // The other /usr would hide a Node.js of the system.
+  const programs = dirname(cloud.data);
+  fs.copyFileSync(process.execPath, join(programs, 'node'));
+  const up = `mount --bind ${tree}/usr /usr && PATH=${programs}:$PATH exec ${launcher} up --data ${cloud.data}`;
   await runOk('unshare', ['-m', 'sh', '-c', up]);
 
   await client.ok('server resume suspended');
