@@ -1,6 +1,5 @@
-/** Lists and hands over the credentials that identity stores, and checks those of the services. */
+/** Lists the credentials that identity stores, and checks those of the services. */
 
-import { Failure } from '#common';
 import {
   type CredentialRecord,
   type CredentialState,
@@ -8,36 +7,19 @@ import {
   keepsRights,
   type ListedCredential,
 } from '#common/credentials';
-import { findRows, updateRows } from '#core/state';
-import type { Db, IdentityCore } from './core.ts';
-import { objectIn } from './json-object.ts';
+import { findRows } from '#core/state';
+import type { IdentityCore } from './core.ts';
 import { findLoginUseMs } from './login-uses.ts';
-import type { Named } from './operator-identity.ts';
-import { findByAccessKey } from './resources/credentials/credentials.ts';
 import { describeKeys } from './resources/credentials/key-details.ts';
 import type { Resolver } from './rules/context.ts';
 import { queryOfParent } from './rules/parents.ts';
-import {
-  checkKey,
-  keyPairOf,
-  keyTypes,
-  purposeOf,
-  recordOfKey,
-  rolesGained,
-  secretOf,
-} from './rules/s3-keys.ts';
+import { checkKey, keyPairOf, keyTypes, recordOfKey } from './rules/s3-keys.ts';
 
 export type CredentialFilter = { readonly userId: string } | { readonly projectId: string };
 
 const msOf = (time: string | null | undefined) => (time == null ? undefined : Date.parse(time));
 const expiryOf = ({ expires_at_us: us }: { readonly expires_at_us: number | null }) =>
   us !== null && { expiresAtMs: us / 1000 };
-
-async function getKey(db: Db, accessKey: string) {
-  const row = await findByAccessKey(db, accessKey);
-  if (row !== undefined) return row;
-  throw new Failure('missing', 'key-missing', `The key ${accessKey} was deleted meanwhile`);
-}
 
 export class HeldCredentials {
   private readonly core: IdentityCore;
@@ -76,31 +58,6 @@ export class HeldCredentials {
       await add({ kind: 'trust', id, projectId, record });
     }
     return listed;
-  }
-
-  /** The former user knows the secret, so the key must not become stronger. */
-  async checkKeyHolder(accessKey: string, to: Named): Promise<void> {
-    const row = await getKey(this.core.db, accessKey);
-    const parent = { userId: to.id, projectId: row.project_id ?? '' };
-    const gained = await rolesGained(this.core, row, to.id);
-    const isActive = (await this.check({ parent }, () => true)) === 'active';
-    if (isActive && gained.length === 0) return;
-    const cause = isActive
-      ? `would gain the roles ${gained.join(', ')} of ${to.name}, and its former user knows the secret`
-      : `would stop, because ${to.name} is disabled or has no role in its project`;
-    const message = `The key ${accessKey} ${cause}. Choose an enabled user with the same role, or create a new key`;
-    throw new Failure('conflict', 'no-role', message);
-  }
-
-  /** The key keeps its secret, and gets the rights of its new user. */
-  handOverKey(accessKey: string, userId: string): Promise<void> {
-    const { core } = this;
-    return core.change(async (transaction) => {
-      const row = await getKey(transaction, accessKey);
-      const blob = JSON.stringify({ ...objectIn(secretOf(core, row)), app_cred_id: null });
-      const changes = { user_id: userId, sealed_blob: core.sealer.seal(purposeOf(row.id), blob) };
-      await updateRows(transaction, 'identity_credential', { id: row.id }, changes);
-    });
   }
 
   private async check(record: CredentialRecord, suffice: (roles: readonly string[]) => boolean) {

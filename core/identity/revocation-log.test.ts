@@ -1,6 +1,8 @@
 /** What a restore of the database does with keys that have changed since the backup. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RevocationStore } from './revocation-log.ts';
+import { credentialIdOf } from './rules/s3-keys.ts';
+import { adminToken, call } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
 
 let cloud: TestCloud;
@@ -9,8 +11,8 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.close());
 
-async function create(name: string, role = 'member') {
-  const account = { name, role, password: 'a passphrase', project: 'shop', s3: true };
+async function create(name: string) {
+  const account = { name, role: 'member', password: 'a passphrase', project: 'shop', s3: true };
   const { userId, s3 } = await cloud.identity.createUser(account);
   return { userId, accessKey: s3?.accessKey ?? '' };
 }
@@ -33,23 +35,17 @@ async function restore(change: () => Promise<unknown>, undo: () => Promise<unkno
   return log.replayed.map(({ result }) => result);
 }
 
-const handingOver = (accessKey: string, to: { readonly userId: string }) => () =>
-  cloud.identity.credentials.handOverKey(accessKey, to.userId);
-
-test('a key stays with its new user, and stops with that user', async () => {
+test('a key that has moved to another user is suspended', async () => {
   const [ann, bob] = [await create('ann'), await create('bob')];
-  const lines = await restore(handingOver(ann.accessKey, bob), handingOver(ann.accessKey, ann));
-  expect(lines).toEqual(['stays handed over to bob']);
-  expect((await cloud.identity.s3Secret(ann.accessKey))?.user.name).toBe('bob');
-  await cloud.identity.operator.setEnabled('bob', false);
+  const token = await adminToken(cloud);
+  const movingTo = (user_id: string) => () =>
+    call(cloud, 'PATCH', `/v3/credentials/${credentialIdOf(ann.accessKey)}`, {
+      token,
+      body: { credential: { user_id } },
+    });
+  const lines = await restore(movingTo(bob.userId), movingTo(ann.userId));
+  expect(lines).toEqual([expect.stringContaining('was moved to another user after the backup')]);
   expect(await cloud.identity.s3Secret(ann.accessKey)).toBeUndefined();
-});
-
-test('a key that went to a user with more rights is suspended', async () => {
-  const [cat, dan] = [await create('cat'), await create('dan', 'admin')];
-  const lines = await restore(handingOver(cat.accessKey, dan), handingOver(cat.accessKey, cat));
-  expect(lines).toEqual([expect.stringContaining('was handed over after the backup')]);
-  expect(await cloud.identity.s3Secret(cat.accessKey)).toBeUndefined();
 });
 
 test('a key keeps an earlier expiry, and is suspended if it has left its project', async () => {

@@ -11,19 +11,12 @@ import { deleteRows, findRow, findRows, insertRows, updateRows } from '#core/sta
 import { findEnrolment, reinstateEnrolment } from './authenticate/second-factor.ts';
 import type { IdentityCore, Tx } from './core.ts';
 import type { Fact, FactEntry, FactKind } from './facts/facts.ts';
-import {
-  allFacts,
-  epochsLogged,
-  factsChangedSince,
-  factsIn,
-  storedEpoch,
-} from './facts/stored-facts.ts';
+import { allFacts, epochsLogged, factsChangedSince, storedEpoch } from './facts/stored-facts.ts';
 import { objectIn } from './json-object.ts';
 import {
   keyPairOf,
   keyTypes,
   purposeOf,
-  rolesGained,
   type StoredKeyPair,
   secretOf,
   suspendedKeyType,
@@ -152,9 +145,7 @@ class Replay {
   }
 
   async run(): Promise<void> {
-    // Keys come first, while their former users still have the roles of the backup.
-    const isKey = (id: string) => Number(id.startsWith('credential/'));
-    for (const [id, rows] of [...this.stored].sort(([a], [b]) => isKey(b) - isKey(a))) {
+    for (const [id, rows] of this.stored) {
       const [kind, key] = [id.slice(0, id.indexOf('/')), id.slice(id.indexOf('/') + 1)];
       // The rows are authenticated, so `put` wrote them for this kind.
       if (isLogged(kind)) await this[kind](key, rows as never);
@@ -194,40 +185,20 @@ class Replay {
     this.lines.push({ resource: 'key', id: pair.accessKey, result });
   }
 
-  /**
-   * Gives the key its later user and expiry, if these allow no more. Returns any other change that
-   * the key has had.
-   */
+  /** Gives the key its later expiry, if that is sooner. Returns any other change of the key. */
   private async follow(row: CredentialRow, pair: StoredKeyPair, now: Fact<'credential'>) {
     const later = keyPairOf(this.core, now);
     if (later?.secretKey !== pair.secretKey) return 'replaced';
     if (now.project_id !== row.project_id) return 'moved to another project';
-    const [isMoved, isSooner] = [
-      now.user_id !== row.user_id,
-      (later.expiresAtUs ?? Infinity) < (pair.expiresAtUs ?? Infinity),
-    ];
-    const key = { resource: 'key', id: pair.accessKey } as const;
-    const terms = {
-      ...(isMoved && { app_cred_id: null }),
-      ...(isSooner && { expires_at: isoMicros(later.expiresAtUs ?? 0) }),
-    };
-    const user = await findRow(this.db, 'identity_user', { id: now.user_id });
-    const source = { facts: factsIn(this.db), clock: this.core.clock };
-    if (user === undefined || (isMoved && (await rolesGained(source, row, user.id)).length > 0))
-      return 'handed over';
-    if (isMoved || isSooner) {
-      const blob = JSON.stringify({ ...objectIn(secretOf(this.core, row)), ...terms });
-      const sealed_blob = this.core.sealer.seal(purposeOf(row.id), blob);
-      await updateRows(
-        this.db,
-        'identity_credential',
-        { id: row.id },
-        { user_id: user.id, sealed_blob },
-      );
+    if (now.user_id !== row.user_id) return 'moved to another user';
+    const { expiresAtUs = Infinity } = later;
+    if (expiresAtUs < (pair.expiresAtUs ?? Infinity)) {
+      const blob = { ...objectIn(secretOf(this.core, row)), expires_at: isoMicros(expiresAtUs) };
+      const sealed_blob = this.core.sealer.seal(purposeOf(row.id), JSON.stringify(blob));
+      await updateRows(this.db, 'identity_credential', { id: row.id }, { sealed_blob });
+      const result = 'keeps the expiry that was set after the backup';
+      this.lines.push({ resource: 'key', id: pair.accessKey, result });
     }
-    if (isMoved) this.lines.push({ ...key, result: `stays handed over to ${user.name}` });
-    if (isSooner)
-      this.lines.push({ ...key, result: 'keeps the expiry that was set after the backup' });
     return now.type === 'ec2' ? undefined : 'suspended';
   }
 

@@ -283,18 +283,11 @@ test('links can be handed over after their user has lost the role in their proje
   for (const one of made) expect(await one.works()).toBe(true);
 });
 
-test('a key is not handed over to a user with more rights', async () => {
-  const viewer = await newUser('viewer', 'museum');
-  const { id } = await maker.kinds['s3-key'](await maker.logIn(viewer));
-  const setRole = (name: string, role: string) =>
-    operator.call('user-role', { name, project: 'museum', role });
-  const handOverKey = () =>
-    operator.call('credential-hand-over', { name: 'viewer', to: 'keeper', ids: [id] });
+test('a key is not handed over, since it would gain the rights of its new user', async () => {
+  const { id } = await maker.kinds['s3-key'](await maker.logIn(await newUser('viewer', 'museum')));
   await newUser('keeper', 'museum');
-  await setRole('viewer', 'reader');
-  await expect(handOverKey()).rejects.toThrow('would gain the roles member');
-  await setRole('keeper', 'reader');
-  expect(await handOverKey()).toMatchObject([{ id, state: 'active', holder: { name: 'keeper' } }]);
+  const moving = operator.call('credential-hand-over', { name: 'viewer', to: 'keeper', ids: [id] });
+  await expect(moving).rejects.toThrow('cannot be handed over');
 });
 
 test('a restore of the database undoes no revocation', async () => {

@@ -5,13 +5,7 @@ import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
-import {
-  confirmRegions,
-  type Gathered,
-  handOverEverywhere,
-  listElsewhere,
-  refuseSilent,
-} from './regions.ts';
+import { type Gathered, handOverEverywhere, listElsewhere, refuseSilent } from './regions.ts';
 
 interface ListOptions extends OutputOptions {
   readonly project?: string;
@@ -79,7 +73,6 @@ function handOverCommand(): Command {
       moved,
       'Nothing was handed over there. Repeat the command when the region answers',
     );
-    if (moved.views.some(({ kind }) => kind === 's3-key')) await confirmRegions(folderOf(options));
   });
 }
 

@@ -50,10 +50,8 @@ export async function handOverEverywhere(
   await call(folder, 'region-behind-list', {});
   const own = ids && (await call(folder, 'credential-list', { user: users.name }));
   const here = await handOverHere(ids?.filter((id) => own?.some((one) => one.id === id)));
-  // All regions share the keys.
-  const rest = ids?.filter((id) => !here.some((one) => one.id === id && one.kind === 's3-key'));
-  const there = await gather(rest?.length === 0 ? [] : peers, (region) =>
-    call(folder, 'credential-peer-hand-over', { ...users, region, ids: rest }),
+  const there = await gather(peers, (region) =>
+    call(folder, 'credential-peer-hand-over', { ...users, region, ids }),
   );
   const views = [...here, ...there.views];
   // This region refuses the IDs that no region has.

@@ -8,7 +8,6 @@ import { type Fact, type Facts, findFact } from '../facts/facts.ts';
 import { objectIn } from '../json-object.ts';
 import type { Context, Resolver } from './context.ts';
 import { queryOfParent } from './parents.ts';
-import { effectiveRoles } from './roles.ts';
 
 export interface KeyPair {
   readonly accessKey: string;
@@ -99,23 +98,6 @@ export function checkKey(
       return context?.applicationCredential?.accessRules === undefined ? context : undefined;
     },
   });
-}
-
-/**
- * The roles that a key gains if it passes to another user. If its user has no role left in the
- * project, the key is taken for a member's.
- */
-export async function rolesGained(
-  { facts, clock }: { readonly facts: Facts; readonly clock: Clock },
-  key: Pick<Fact<'credential'>, 'user_id' | 'project_id'>,
-  userId: string,
-): Promise<string[]> {
-  const target = { type: 'project', id: key.project_id ?? '' } as const;
-  const namesOf = async (id: string) =>
-    (await effectiveRoles(facts, id, target, { nowUs: clock.latestUs() })).map(({ name }) => name);
-  const present = await namesOf(key.user_id);
-  const had = present.length > 0 ? present : ['member', 'reader'];
-  return (await namesOf(userId)).filter((name) => !had.includes(name));
 }
 
 export const secretOf = ({ sealer }: Sealing, row: EncryptedCredential): string =>

@@ -157,14 +157,10 @@ async function handOver(parts: CredentialParts, args: CallArguments<'credential-
     (one) => one.record.parent?.userId === from.id,
   );
   const chosen =
-    args.ids?.map((id) => choose(held, id, { from, to })) ??
+    args.ids?.map((id) => choose(held, id, from)) ??
     held.filter(({ kind }) => lasting.includes(kind));
   const parentIn = (projectId: string) => to && { userId: to.id, projectId };
-  const { keys = [], others = [] } = Object.groupBy(chosen, ({ kind }) =>
-    kind === 's3-key' ? 'keys' : 'others',
-  );
-  for (const { id } of keys) if (to) await identity.credentials.checkKeyHolder(id, to);
-  for (const projectId of new Set(others.map((one) => one.projectId))) {
+  for (const projectId of new Set(chosen.map((one) => one.projectId))) {
     const parent = parentIn(projectId);
     if (parent && (await identity.credentials.stateOf({ parent }, projectId)) !== 'active') {
       const message = `${to?.name} is disabled, or is no member of project ${projectId}. Choose another user, or run: pileus user role ${to?.id} member --project ${projectId}`;
@@ -175,7 +171,6 @@ async function handOver(parts: CredentialParts, args: CallArguments<'credential-
   for (const one of chosen) {
     const parent = parentIn(one.projectId);
     if (one.volume !== undefined) await parts.volumes().handOver(one, parent);
-    else if (one.kind === 's3-key' && to) await identity.credentials.handOverKey(one.id, to.id);
     else await objects.links.handOver(accountOf(one.projectId), one, parent);
     const { parent: _, ...terms } = one.record;
     const state = one.state === 'parent-inactive' ? 'active' : one.state;
@@ -184,19 +179,18 @@ async function handOver(parts: CredentialParts, args: CallArguments<'credential-
   return await viewsOf(parts, moved);
 }
 
-function choose(
-  held: readonly ListedCredential[],
-  id: string,
-  { from, to }: { readonly from: Named; readonly to: Named | undefined },
-): ListedCredential {
+/**
+ * A key or a login is never handed over. It would get all the rights of its new user, and its
+ * former user knows the secret.
+ */
+function choose(held: readonly ListedCredential[], id: string, from: Named): ListedCredential {
   const found = held.find((one) => one.id === id);
   if (found === undefined) {
     const message = `${from.name} holds no credential ${id}: see \`pileus access list --user ${from.id}\``;
     throw new Failure('missing', 'credential-missing', message);
   }
   if (found.volume !== undefined || lasting.includes(found.kind)) return found;
-  if (found.kind === 's3-key' && to !== undefined) return found;
-  const message = `The ${found.kind} ${id} has the rights of ${from.name}, and cannot be given to ${to?.name ?? 'the project'}. For a key that belongs to no person, see \`pileus user create --bucket\``;
+  const message = `The ${found.kind} ${id} has the rights of ${from.name}, and cannot be handed over. Create a new one as the new holder. For a key that belongs to no person, see \`pileus user create --bucket\``;
   throw new Failure('conflict', 'credential-personal', message);
 }
 
