@@ -27,6 +27,12 @@ export const identityFailures = {
     status: 400,
     say: () => "The passcode does not match the secret. Check the device's clock, and try again.",
   },
+  'passcode-used': {
+    kind: 'denied',
+    status: 401,
+    say: () =>
+      'The passcode was already used, and each works once. For several commands in a row, use an application credential.',
+  },
   'method-unsupported': {
     kind: 'denied',
     status: 401,

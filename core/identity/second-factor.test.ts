@@ -1,5 +1,5 @@
 /** Enrolment, recovery codes, the limit on guesses, and the rule for administrators. */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { decodeBase32, passcodesNow } from './authenticate/totp.ts';
 import type { RevocationStore } from './revocation-log.ts';
 import { authBody, call, textAt } from './testing/client.ts';
@@ -69,6 +69,27 @@ test('a passcode works once', async () => {
   clock.skip(30);
   expect((await logIn('amy', passcodeOf(secret))).status).toBe(201);
   expect((await logIn('amy', passcode)).status).toBe(401);
+});
+
+test('a used passcode is named to its user, and does not lead to lockout', async () => {
+  const settings = { passwordCostLog2: 10, lockoutFailuresMax: 2 };
+  const shared = cloud;
+  cloud = await startTestCloud({ clock, settings });
+  onTestFinished(async () => {
+    await cloud.close();
+    cloud = shared;
+  });
+  await create('abe');
+  const { secret } = await enrol('abe');
+  const passcode = passcodeOf(secret);
+  await logIn('abe', passcode);
+  for (let at = 0; at < 3; at++)
+    expect(textAt(await logIn('abe', passcode), 'error.message')).toContain('already used');
+  const user = { name: 'abe', domain: { id: 'default' }, passcode };
+  const stranger = await post({ methods: ['totp'], totp: { user } });
+  expect(textAt(stranger, 'error.message')).toContain('requires authentication');
+  clock.skip(30);
+  expect((await logIn('abe', passcodeOf(secret))).status).toBe(201);
 });
 
 test('a recovery code works once, and only beside the password', async () => {

@@ -331,8 +331,13 @@ export class Authenticator {
     // Counted apart, so that a stranger without the password cannot make the user wait.
     const knowsPassword = knowsPasswordOf === user.id;
     const guesser = `${rows[0]?.id} ${knowsPassword}`;
+    const verdict = this.guesses.admit(guesser)
+      ? await this.factors.spendPasscode(rows, passcode)
+      : 'wrong';
+    // Clients log in for each command, so a user's second command must not lead to lockout.
+    if (verdict === 'used' && knowsPassword) throw identityFailure('passcode-used');
     const right =
-      (this.guesses.admit(guesser) && (await this.factors.spendPasscode(rows, passcode))) ||
+      verdict === 'right' ||
       (knowsPassword && (await this.factors.spendRecoveryCode(user.id, passcode)));
     if (!right) {
       await this.passwords.countFailure(user);

@@ -21,6 +21,8 @@ const recoveryCodeLength = 16;
 /** Programs keep their application credentials. */
 const rules = [['password', 'totp'], ['application_credential']];
 
+type Verdict = 'right' | 'used' | 'wrong';
+
 export interface FactorOffer {
   readonly secret: string;
   /** What an authenticator app reads from the QR code. */
@@ -79,20 +81,20 @@ export class SecondFactors {
   }
 
   /**
-   * True if the passcode is valid now. The passcode of an enrolment is then used up (RFC 6238,
-   * 5.2). A factor that was set through Keystone's API accepts it again, as Keystone does.
+   * A passcode of an enrolment is right only once (RFC 6238, 5.2). A factor that was set through
+   * Keystone's API accepts it again, as Keystone does.
    */
-  async spendPasscode(rows: readonly CredentialRow[], passcode: string): Promise<boolean> {
+  async spendPasscode(rows: readonly CredentialRow[], passcode: string): Promise<Verdict> {
     const { core } = this;
     const windows = rows.map((row) => findWindow(core, secretOf(core, row), passcode));
     const at = windows.findIndex((window) => window !== undefined);
     const row = rows[at];
-    if (row === undefined) return false;
-    if ((await findEnrolment(core.db, row.user_id)) === undefined) return true;
+    if (row === undefined) return 'wrong';
+    if ((await findEnrolment(core.db, row.user_id)) === undefined) return 'right';
     const [use, earlier] = [`${row.id} ${windows[at]}`, this.spent.get(row.user_id) ?? []];
-    if (earlier.includes(use)) return false;
+    if (earlier.includes(use)) return 'used';
     this.spent.set(row.user_id, [use, ...earlier].slice(0, core.settings.totpWindowsBefore + 1));
-    return true;
+    return 'right';
   }
 
   /** True if the text was an unused recovery code of the user. The code is then used up. */
