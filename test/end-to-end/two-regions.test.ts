@@ -172,6 +172,18 @@ test('a hand-over covers what the user holds in the other region', async () => {
 test('a region serves while the other is down, which catches up when it returns', async () => {
   const held = await holderInOslo('dan');
   const deletion = ['user', 'delete', 'dan', '--hand-over-to-project'];
+  // Only oslo, as the home of this bucket, can change the holder of its key.
+  const eve = await paris.machine.call('user-create', {
+    name: 'eve',
+    project: 'lab',
+    password,
+    role,
+  });
+  await replicate(paris);
+  const login = await maker?.logIn({ userId: eve.id, projectId: eve.project_id });
+  const signing = { 'x-storage-policy': 'both', 'x-container-meta-temp-url-key': 'a key' };
+  if (login) await maker?.object(login, signing);
+  await replicate(oslo);
   oslo.cloud.killNine();
   await parisS3.putObject({ Bucket, Key: 'meanwhile', Body: 'accepted' });
   await until(async () =>
@@ -184,6 +196,11 @@ test('a region serves while the other is down, which catches up when it returns'
   expect(refused.stderr).toMatch(/Region oslo did not answer.*was not deleted/s);
   const inParis = (input: string, ...words: string[]) =>
     pileus([...words, '--data', paris.cloud.data], { input });
+  const disabling = ['user', 'disable', 'eve', '--hand-over-to-project'];
+  expect(await inParis('', ...disabling)).toMatchObject({
+    stdout: expect.stringContaining('eve is disabled'),
+    stderr: expect.stringMatching(/^pileus: Region oslo is unreachable.*hand-over is incomplete/m),
+  });
   for (const { stderr } of [
     await inParis('another password\n', 'user', 'password', 'bob'),
     await inParis('', 'user', 'role', 'bob', 'reader', '--project', 'lab'),
@@ -194,6 +211,7 @@ test('a region serves while the other is down, which catches up when it returns'
   await oslo.cloud.restart();
   await replicate(paris);
   await paris.cloud.pileus(deletion);
+  expect(await paris.cloud.pileus(disabling)).toMatch(/Handed over.*temporary-url-key/s);
   expect(await working(held)).toEqual([true, true]);
   expect(String(await readObject(osloS3, { Bucket, Key: 'meanwhile' }))).toBe('accepted');
 });
@@ -201,8 +219,10 @@ test('a region serves while the other is down, which catches up when it returns'
 test('after a region is lost, its copies are listed as missing', async () => {
   oslo.cloud.killNine();
   const printed = await paris.cloud.pileus(['region', 'remove', 'oslo', '--lost']);
-  expect(printed).toContain('Fewer copies than asked for: 1 bucket and 1 volume');
+  expect(printed).toContain('Fewer copies than asked for: 2 buckets and 1 volume');
   expect((await paris.machine.call('status')).problems).toContainEqual(
-    expect.stringMatching(/\/shared \(none in oslo\)\. Remedy: .*pileus region protect/),
+    expect.stringMatching(
+      /\/shared \(none in oslo\)(; \S+ \(none in oslo\))?\. Remedy: .*pileus region protect/,
+    ),
   );
 });

@@ -5,7 +5,13 @@ import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderTable } from '../table.ts';
-import { type Gathered, handOverEverywhere, listElsewhere, refuseSilent } from './regions.ts';
+import {
+  causesOf,
+  type Gathered,
+  handOverEverywhere,
+  listElsewhere,
+  refuseIncomplete,
+} from './regions.ts';
 
 interface ListOptions extends OutputOptions {
   readonly project?: string;
@@ -53,7 +59,8 @@ function listCommand(): Command {
     const there = user === undefined ? undefined : await listElsewhere(folderOf(options), user);
     const all = [...here, ...(there?.views ?? [])];
     print(options.json === true ? all : renderCredentials(all));
-    if (there) refuseSilent(there, 'The list is incomplete. See `pileus region status`');
+    if (there)
+      refuseIncomplete(causesOf(there), 'The list is incomplete. See `pileus region status`');
   });
 }
 
@@ -69,8 +76,8 @@ function handOverCommand(): Command {
     const args = { name: user, to: options.to, ...(ids.length > 0 && { ids }) };
     const moved = await handOverEverywhere(folderOf(options), args);
     print(options.json === true ? moved.views : renderHandOver(user, moved));
-    refuseSilent(
-      moved,
+    refuseIncomplete(
+      causesOf(moved),
       'Nothing was handed over there. Repeat the command when the region answers',
     );
   });

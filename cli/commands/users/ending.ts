@@ -9,12 +9,14 @@ import { folderOf, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderCredentials, renderHandOver } from './access.ts';
 import {
+  causesOf,
   confirmRegions,
   type Gathered,
   handOverEverywhere,
   listElsewhere,
-  refuseSilent,
+  refuseIncomplete,
   unlessUnknown,
+  withoutRemedy,
 } from './regions.ts';
 
 interface EndOptions extends OutputOptions {
@@ -42,15 +44,12 @@ async function endUser(verb: 'disable' | 'delete', name: string, options: EndOpt
       print(`${printableLine(title)}\n${renderCredentials(all)}\n`);
   };
   const { id } = await call(folder, 'user-show', { name });
-  const { handOver: to, handOverToProject } = options;
-  const isMoving = to !== undefined || handOverToProject === true;
-  const moved = isMoving ? await handOverEverywhere(folder, { name, to }) : nothing;
-  if (isMoving && options.json !== true) print(`${renderHandOver(name, moved)}\n`);
+  const moved = await handOver(name, options);
   // A deleted user's credentials cannot be handed over any more.
   if (verb === 'delete')
-    refuseSilent(
-      moved,
-      `${name} keeps the exports and links there, and was not deleted. Repeat the command when the region answers. To stop ${name} now, use \`pileus user disable ${id}\``,
+    refuseIncomplete(
+      moved.causes,
+      `The hand-over is incomplete, so ${name} was not deleted. Repeat the command after the outage. To stop ${name} now, use \`pileus user disable ${id}\``,
     );
   const listed = await listHeld(folder, name);
   const working = listed.views.filter(({ state }) => state === 'active');
@@ -77,13 +76,31 @@ async function endUser(verb: 'disable' | 'delete', name: string, options: EndOpt
       ? `Deleted ${user.name} and its keys. Projects, buckets and volumes are unchanged.`
       : `${user.name} is disabled.`;
   print(options.json === true ? { ...user, stopped, remaining, handed_over: moved.views } : text);
+  refuseIncomplete(
+    moved.causes,
+    `The hand-over is incomplete, and the rest stops with ${name}. In a region that is cut off, the access continues until the link returns. Repeat the command after the outage`,
+  );
   await confirmRegions(folder);
-  refuseSilent(moved, 'Nothing was handed over there. Repeat the command when the region answers');
 }
 
-const nothing: Gathered = { views: [], silent: new Map() };
-
 /** A user must be stopped also while the storage or another region is down. */
+const isOutage = (error: unknown): error is Failure =>
+  isFailure(error, 'unreachable') || isFailure(error, 'busy');
+
+/** `causes` names the outages that have left the hand-over incomplete. */
+async function handOver(name: string, options: EndOptions) {
+  const to = options.handOver;
+  if (to === undefined && options.handOverToProject !== true) return { views: [], causes: [] };
+  try {
+    const moved = await handOverEverywhere(folderOf(options), { name, to });
+    if (options.json !== true) print(`${renderHandOver(name, moved)}\n`);
+    return { views: moved.views, causes: causesOf(moved) };
+  } catch (error) {
+    if (!isOutage(error)) throw error;
+    return { views: [], causes: [withoutRemedy(error)] };
+  }
+}
+
 async function listHeld(folder: DataFolder, user: string): Promise<Gathered> {
   const warn = (place: string, cause: string) =>
     process.stderr.write(
@@ -95,8 +112,8 @@ async function listHeld(folder: DataFolder, user: string): Promise<Gathered> {
     for (const [region, cause] of silent) warn(` in region ${region}`, cause);
     return { views: [...here, ...views], silent };
   } catch (error) {
-    if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
+    if (!isOutage(error)) throw error;
     warn('', error.message);
-    return nothing;
+    return { views: [], silent: new Map() };
   }
 }

@@ -60,12 +60,16 @@ export async function handOverEverywhere(
   return { ...there, views };
 }
 
+export const causesOf = ({ silent }: Gathered): string[] =>
+  [...silent].map(([region, cause]) => `Region ${region} did not answer: ${cause}`);
+
 /** `consequence` says what is missing, and names the remedy. */
-export function refuseSilent({ silent }: Gathered, consequence: string): void {
-  if (silent.size === 0) return;
-  const causes = [...silent].map(([region, cause]) => `Region ${region} did not answer: ${cause}`);
-  throw new Failure('busy', 'region-behind', [...causes, consequence].join('. '));
+export function refuseIncomplete(causes: readonly string[], consequence: string): void {
+  if (causes.length > 0)
+    throw new Failure('busy', 'region-behind', [...causes, consequence].join('. '));
 }
+
+export const withoutRemedy = ({ message }: Failure): string => message.replace(/\.( .*)?$/s, '');
 
 const peersOf = async (folder: DataFolder): Promise<string[]> =>
   (await call(folder, 'region-status', {})).flatMap(({ name, state }) =>
@@ -83,7 +87,7 @@ async function gather(
       views.push(...(await ask(region)));
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug' || error.kind === 'conflict') throw error;
-      silent.set(region, error.message.replace(/\.( .*)?$/s, ''));
+      silent.set(region, withoutRemedy(error));
     }
   return { views, silent };
 }
