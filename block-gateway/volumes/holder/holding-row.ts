@@ -28,6 +28,7 @@ const writersRow = Compile(
         attachment: text,
         address: text,
         isShared: flag,
+        isRemote: Type.Optional(flag),
         isFenced: flag,
         gateway: text,
       }),
@@ -98,11 +99,11 @@ function withWriters(holding: Holding, row: StoredRow | undefined): Holding {
   const holders = new Map(kept.map((one) => [one.attachment, one]));
   const fenced = new Set(holding.fenced);
   const [kind, sinceUs, hasHungUp] = ['export', 0, false] as const;
-  for (const { attachment, address: host, isShared, isFenced, gateway } of json.writers) {
+  for (const { attachment, address: host, isRemote, isShared, isFenced, gateway } of json.writers) {
     const holder = { attachment, kind, host, generation, sinceUs, isShared, gateway, hasHungUp };
     if (isFenced) fenced.add(attachment);
     else if (!holders.has(attachment) && !holding.fenced.includes(attachment))
-      holders.set(attachment, holder);
+      holders.set(attachment, { ...holder, ...(isRemote && { isRemote }) });
   }
   const lost = [...fenced].filter((one) => !holders.has(one));
   return { generation, holders: [...holders.values()], fenced: lost };

@@ -6,8 +6,10 @@ export const holderSchema = Type.Object({
   attachment: Type.String(),
   /** `taken` holds by a call, `export` by a first write, and `server` by its guest's connection. */
   kind: Type.Enum(['taken', 'export', 'server']),
-  /** For display only. */
+  /** A name or an address, which never admits a client. */
   host: Type.String(),
+  /** `host` is the address of a plain export's NBD client on another machine. */
+  isRemote: Type.Optional(Type.Boolean()),
   /** The volume's generation when the hold began. */
   generation: Type.Integer(),
   sinceUs: Type.Integer(),
@@ -30,13 +32,21 @@ export type Holder = Readonly<Static<typeof holderSchema>>;
 export interface Holding {
   readonly generation: number;
   readonly holders: readonly Holder[];
-  /** The plain exports whose client may have cached data that the volume no longer has. */
+  /**
+   * The plain exports whose client may have cached data that the volume no longer has, and the
+   * `hostFence` of such clients that share their export.
+   */
   readonly fenced: readonly string[];
 }
 
 export type Entrant = Omit<Holder, 'generation' | 'hasHungUp'>;
 
 export const unheld: Holding = { generation: 0, holders: [], fenced: [] };
+
+const hostFencesMax = 64;
+
+export const hostFence = (attachment: string, address: string): string =>
+  `${attachment}@${address.replace(/^::ffff:/, '')}`;
 
 /** The holders that cannot write beside the entrant. The volume service admits servers. */
 export const rivalsOf = ({ holders }: Holding, entrant: Entrant): Holder[] =>
@@ -59,8 +69,18 @@ export function admitted(holding: Holding, entrant: Entrant, losers: readonly Ho
   return {
     generation: Math.max(holding.generation, generation),
     holders: [...rest.holders, { ...entrant, generation, sinceUs, hasHungUp: false }],
-    fenced: rest.fenced,
+    fenced: own === undefined ? rest.fenced : withFormerHost(rest.fenced, own, entrant),
   };
+}
+
+/** The former host has sent no DISC, so its client may return with an outdated cache. */
+function withFormerHost(fenced: readonly string[], own: Holder, entrant: Entrant) {
+  const former = hostFence(own.attachment, own.host);
+  if (!own.isRemote || !entrant.isRemote || former === hostFence(own.attachment, entrant.host))
+    return fenced;
+  const all = [...new Set([...fenced, former])];
+  const dropped = all.filter((one) => one.includes('@')).slice(0, -hostFencesMax);
+  return all.filter((one) => !dropped.includes(one));
 }
 
 /** A taker's secret ends with its hold. A plain export keeps its secret, so it is fenced. */

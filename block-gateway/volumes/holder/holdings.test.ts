@@ -249,3 +249,73 @@ test('a volume that has gone back refuses its former clients', async () => {
   expect(await take('a')).toBeGreaterThan(generation);
   expect(await write('a')).toBe('applied');
 });
+
+const [hostA, hostB] = ['::ffff:192.0.2.1', '192.0.2.2'].map((address) => ({
+  remote: true,
+  address,
+}));
+
+test.each([
+  ['broken', 'running'],
+  ['broken', 'closed'],
+  ['interrupted', 'running'],
+  ['interrupted', 'closed'],
+] as const)(
+  'a host that shares an export is %s, and fenced by a %s successor',
+  async (how, state) => {
+    const { connect, restart, volumes, volume } = await hosts();
+    const first = await connect('a', hostA);
+    await first.write();
+    await first.end(how);
+    const successor = await connect('a', hostB);
+    expect(await successor.write()).toBe('applied');
+    if (state === 'closed') await successor.end('closed');
+    await restart();
+    const returned = await connect('a', hostA);
+    expect([await returned.write(), await returned.flush()]).toEqual([
+      'other-writer',
+      'other-writer',
+    ]);
+    await volumes().releaseWriters(volume);
+    expect((await volumes().holding(volume)).fenced).toEqual(['a@192.0.2.1']);
+    await returned.end('closed');
+    await volumes().releaseWriters(volume);
+    expect(await (await connect('a', hostA)).write()).toBe('applied');
+  },
+);
+
+test('a guest migrates live to a host that shares its export, and back', async () => {
+  const { connect, volumes, volume } = await hosts();
+  let source = await connect('a', hostA);
+  await source.write();
+  for (const host of [hostB, hostA, hostB]) {
+    const destination = await connect('a', host);
+    expect(await destination.write()).toBe('applied');
+    await source.end('closed');
+    expect((await volumes().holding(volume)).fenced).toEqual([]);
+    source = destination;
+  }
+});
+
+test.each([
+  ['a client on a member that gains the shared address', hostA, { ...hostB, remote: false }],
+  ['an iSCSI initiator', { ...hostA, local: true }, { ...hostB, local: true }],
+])('%s writes from either of its addresses', async (_name, one, other) => {
+  const { connect, volumes, volume } = await hosts();
+  for (const origin of [one, other, one, other]) {
+    const client = await connect('a', origin);
+    expect(await client.write()).toBe('applied');
+    await client.end('interrupted');
+  }
+  expect((await volumes().holding(volume)).fenced).toEqual([]);
+});
+
+test("a host's fence spares a taker, and ends with its export", async () => {
+  const { connect, take, volumes, volume } = await hosts();
+  for (const host of [hostA, hostB]) await (await connect('a', host)).write();
+  await take('a', { force: true });
+  const taker = await connect('a', hostA);
+  expect([await taker.write(), await taker.flush()]).toEqual(['applied', 'applied']);
+  await volumes().detach(volume, 'a');
+  expect((await volumes().holding(volume)).fenced).toEqual([]);
+});

@@ -5,7 +5,15 @@ import { noHolder, type VolumeHead } from '../../engine/head/head.ts';
 import { type Attachments, missingAttachment } from '../attachments.ts';
 import { findCurrentHead, volumeIdOf } from '../contents/content-row.ts';
 import type { TakeRequest, VolumeHolding, VolumeWriter } from '../service.ts';
-import { admitted, displaced, type Holder, type Holding, rivalsOf, without } from './holding.ts';
+import {
+  admitted,
+  displaced,
+  type Holder,
+  type Holding,
+  hostFence,
+  rivalsOf,
+  without,
+} from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
 import type { HolderCalls, Router } from './router.ts';
 import type { VolumeConnection } from './traffic.ts';
@@ -72,13 +80,23 @@ export class Holdings {
   /** Returns the holders that it has released. */
   async releaseUnconnected(volume: string): Promise<VolumeWriter[]> {
     const { seen, connections } = await this.observe(volume, { decides: true });
-    const isSilent = (attachment: string) => !isConnected(connections, attachment);
+    const isSilent = (fence: string) =>
+      !isConnected(connections, fence) &&
+      !connections.some(
+        ({ attachment = '', address = '' }) => hostFence(attachment, address) === fence,
+      );
     const released = await this.release(volume, (one) => isIdle(one, seen), isSilent);
     return released.map((one) => writerOf({ ...one, isConnected: false }));
   }
 
   async forget(volume: string, attachment: string): Promise<void> {
-    await changeHolding(this.context.tables, volume, (present) => without(present, attachment));
+    await changeHolding(this.context.tables, volume, (present) => {
+      const { fenced, ...rest } = without(present, attachment);
+      return {
+        ...rest,
+        fenced: fenced.filter((one) => !one.startsWith(hostFence(attachment, ''))),
+      };
+    });
   }
 
   async get(volume: string): Promise<VolumeHolding> {

@@ -11,7 +11,15 @@ import { Failure, isFailure, KeyedLocks, pollUntil, retry } from '#common';
 import type { EngineContext } from '../../engine/context.ts';
 import { isBusyOrUnreachable } from '../open-volumes.ts';
 import type { NbdWriter } from './held-volume.ts';
-import { admitted, type Entrant, type Holding, holds, rivalsOf, without } from './holding.ts';
+import {
+  admitted,
+  type Entrant,
+  type Holding,
+  holds,
+  hostFence,
+  rivalsOf,
+  without,
+} from './holding.ts';
 import { changeHolding, readHolding } from './holding-row.ts';
 import type { WriteRight } from './sessions.ts';
 
@@ -44,6 +52,19 @@ interface Seat extends SeatRequest {
 
 /** A live migration's source closes the volume only after its destination has begun to write. */
 const handOver = { everyMs: 100, limitMs: 5_000 };
+
+/**
+ * Undefined where one client has several addresses: an iSCSI initiator, whose target is a local
+ * client, and a client on this machine, which has the shared address only while this member has it.
+ */
+function hostFenceOf({ attachment, generation, isShared, client }: Seat): string | undefined {
+  const isPlain = generation === undefined && client.host === undefined && !isShared;
+  if (!isPlain || client.local || !client.remote || client.address === undefined) return undefined;
+  return hostFence(attachment, client.address);
+}
+
+const isFenced = ({ fenced }: Holding, seat: Seat): boolean =>
+  fenced.some((one) => one === seat.attachment || one === hostFenceOf(seat));
 
 export class Seats {
   private readonly context: EngineContext;
@@ -98,9 +119,9 @@ export class Seats {
     gone.throwIfAborted();
     if (seat.isHeld) return;
     const cause = blocker
-      ? `the volume is held by ${blocker.attachment || 'the local socket'}`
-      : 'its export has lost the volume';
-    const message = `Refused the writes of an NBD client, because ${cause}. When the former client has stopped, run: pileus volume release ${volumeId}`;
+      ? `the volume is held by ${blocker.attachment || 'the local socket'}. When that client has stopped`
+      : 'its export or its host has lost the volume. Stop the refused client, and before you start it again';
+    const message = `Refused the writes of an NBD client, because ${cause}, run: pileus volume release ${volumeId}`;
     log.warn({ volumeId, attachment }, message);
     throw new Failure('denied', 'other-writer', message, { facts: { volumeId } });
   }
@@ -112,7 +133,8 @@ export class Seats {
     const kind = client.host === undefined ? 'export' : 'server';
     const host = client.host ?? client.address?.replace(/^::ffff:/, '') ?? '';
     const sinceUs = Math.floor(clock.nowUs());
-    const entrant = { attachment, kind, host, sinceUs, isShared, gateway } as const;
+    const origin = hostFenceOf(seat) !== undefined && { isRemote: true };
+    const entrant = { attachment, kind, host, ...origin, sinceUs, isShared, gateway } as const;
     return this.locks.within(volume, async () => {
       seat.gone.throwIfAborted();
       let blocker: Entrant | undefined;
@@ -122,10 +144,11 @@ export class Seats {
         blocker =
           present.holders.find((one) => one.attachment === attachment && one.kind === 'taken') ??
           rivals.find((one) => !one.hasHungUp || this.isConnected(volume, one.attachment));
-        const isRefused = blocker !== undefined || present.fenced.includes(attachment);
+        const isRefused = blocker !== undefined || isFenced(present, seat);
         return isRefused ? present : admitted(present, entrant, rivals);
       });
-      const isAdmitted = blocker === undefined && holds(holding, attachment, undefined);
+      const isAdmitted =
+        blocker === undefined && !isFenced(holding, seat) && holds(holding, attachment, undefined);
       // A deletion of the attachment may have missed this hold.
       if (isAdmitted && kind === 'export' && !(await seat.isGranted())) {
         await changeHolding(tables, volume, (present) => without(present, attachment));
@@ -138,7 +161,7 @@ export class Seats {
 
   private enforce(volume: string, holding: Holding): void {
     for (const seat of [...(this.seats.get(volume) ?? [])]) {
-      seat.isFenced ||= seat.client.host === undefined && holding.fenced.includes(seat.attachment);
+      seat.isFenced ||= seat.client.host === undefined && isFenced(holding, seat);
       if (seat.isHeld && !holds(holding, seat.attachment, seat.generation)) seat.cut();
     }
   }
@@ -162,6 +185,12 @@ export class Seats {
     const { volume, attachment, client } = seat;
     const how = await seat.howItEnded();
     const isWriting = (one: Seat) => one.isHeld && !one.isReplaced();
+    // The source of a live migration has closed the volume, so the guest may return to that host.
+    if (how === 'closed' && seat.isHeld && seat.isFenced)
+      await changeHolding(tables, volume, (present) => ({
+        ...present,
+        fenced: present.fenced.filter((one) => one !== hostFenceOf(seat)),
+      }));
     if (how === 'interrupted' || !isWriting(seat)) return;
     if (this.seatsOf(volume, attachment).some(isWriting)) return;
     // Only on these sockets does the end of the stream prove that the client has ended.
