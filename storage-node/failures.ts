@@ -18,6 +18,12 @@ export function blobCorrupt(key: BlobKey, reason: string): Failure {
   return new Failure('corrupt', 'blob-corrupt', message, { facts: { id: key.id, reason } });
 }
 
+/** Unlike a failed checksum, the error may pass. */
+export function blobUnreadable(key: BlobKey): Failure {
+  const message = 'The disk cannot read the only replica of the blob. Check the disk';
+  return new Failure('corrupt', 'blob-unreadable', message, { facts: { id: key.id } });
+}
+
 export function blobMissing(key: BlobKey): Failure {
   return new Failure(
     'missing',

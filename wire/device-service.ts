@@ -6,7 +6,7 @@
  *
  * - `busy`: device-full, device-read-only, device-refilling, device-held, too-many-waiting, and
  *   store-moving, which asks the caller to repeat the call at once
- * - `corrupt`: row-corrupt, blob-corrupt
+ * - `corrupt`: row-corrupt, blob-corrupt, and blob-unreadable, which may pass
  * - `closed`: device-closed
  * - `unreachable`: disk-error, deadline-passed and the connection's errors
  * - `denied`: fenced, row-fenced, reference-late

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import {
   assert,
   createMetrics,
-  type Failure,
+  Failure,
   MemoryDisk,
   noObservers,
   silentLogger,
@@ -84,4 +84,19 @@ test.each([
       ? { sectors: [true, true, true], named: [], flush: 'confirmed' }
       : { sectors: [true, false, false], named: ['db'], flush: 'other-writer' },
   );
+});
+
+test('a read error in a journal loses nothing if it passes', async () => {
+  const { volumes, connect, memory, second } = await afterPowerLoss('journal');
+  const readBlob = memory.readBlob.bind(memory);
+  memory.readBlob = async (key, ...range) => {
+    if (key.id !== second.id) return await readBlob(key, ...range);
+    throw new Failure('corrupt', 'blob-unreadable', 'The disk cannot read the blob');
+  };
+  await expect(connect()).rejects.toMatchObject({ code: 'journal-unreadable' });
+  memory.readBlob = readBlob;
+  const content = Buffer.alloc(writeCount * 512);
+  await (await connect()).read(0, content.length, content, 0);
+  expect(content.equals(Buffer.concat([0, 1, 2].map(sectorOf)))).toBe(true);
+  expect(await volumes.lostLogs.list()).toEqual([]);
 });

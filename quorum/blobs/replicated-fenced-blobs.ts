@@ -1,5 +1,5 @@
 /** Implements `FencedBlobs` with full replicas. */
-import { giveBack, isFailure } from '#common';
+import { Failure, giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type Fence } from '#wire';
 import type { FencedBlobs, Journal } from '../blobs.ts';
 import type { Core } from '../core.ts';
@@ -114,7 +114,7 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
 
   /**
    * Without read repair, since the reader is about to trim the journal. Undefined if the only
-   * replica is corrupt.
+   * replica has failed its checksum. A read error proves no loss, because it may pass.
    */
   private async read(record: BlobInfo): Promise<Buffer | undefined> {
     const { hash, length } = record;
@@ -132,7 +132,11 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
         late: giveBack,
       });
       const part = answers[0]?.value;
-      if (primaries.length === 1 && isFailure(failures[0]?.error, 'corrupt')) return undefined;
+      const cause = failures[0]?.error;
+      if (primaries.length === 1 && isFailure(cause, 'corrupt')) {
+        if (cause.code === 'blob-corrupt') return undefined;
+        throw journalUnreadable(cause);
+      }
       if (part === undefined) throw quorumFailure('blob', failures);
       part.copy(whole, offset);
       giveBack(part);
@@ -147,4 +151,10 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
   private keyOf(id: string): BlobKey {
     return blobKeyOf(this.core.hasher, id);
   }
+}
+
+function journalUnreadable(cause: Failure): Failure {
+  const message =
+    "The disk cannot read the only copy of the volume's last flushed writes. Retry later. If the error stays, copy the disk with ddrescue, and the volume opens without those writes";
+  return new Failure('unreachable', 'journal-unreadable', message, { cause });
 }

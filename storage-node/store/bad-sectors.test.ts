@@ -66,7 +66,8 @@ test('what cannot be read counts as corrupt, until it is stored again', async ()
 
 test('a rebuilt blob may differ from the unreadable one, but not from a readable one', async () => {
   const { device, reads, listed } = await damaged();
-  for (const read of reads.slice(1)) await expect(read()).rejects.toMatchObject(corrupt);
+  for (const read of reads.slice(1))
+    await expect(read()).rejects.toMatchObject({ ...corrupt, code: 'blob-unreadable' });
   for (const [at, bytes] of [inFileBytes, inLogBytes].entries()) {
     const [key, rebuilt] = [keyOf(at + 1), contentOf(9, bytes + 12)];
     await device.putBlob(key, [rebuilt], {});

@@ -16,7 +16,7 @@ import {
   joinPath,
   type Logger,
 } from '#common';
-import { blobCorrupt, rowCorrupt } from '../failures.ts';
+import { blobUnreadable, rowCorrupt } from '../failures.ts';
 import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
 
 export interface BadSectorParts {
@@ -132,6 +132,4 @@ export const isDiskError = (error: unknown): boolean =>
   isFailure(error) && error.code === 'disk-error';
 
 const unreadable = (name: string): Failure =>
-  name.startsWith('b')
-    ? blobCorrupt(blobKeyOf(name), 'sector')
-    : rowCorrupt(rowKeyOf(name), 'sector');
+  name.startsWith('b') ? blobUnreadable(blobKeyOf(name)) : rowCorrupt(rowKeyOf(name), 'sector');
