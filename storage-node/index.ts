@@ -20,4 +20,5 @@ export type { SpaceAccount } from './space/account.ts';
 export { openingBytes, regainSpace } from './space/regain-space.ts';
 export { BackgroundPacer, type ThreadTime } from './store/background-pacer.ts';
 export type { DeviceStore } from './store/device-store.ts';
+export { listLogGaps, markLogGapSeen } from './store/lost-files/log-gaps.ts';
 export { openDevice } from './store/open-device.ts';

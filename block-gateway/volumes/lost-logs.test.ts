@@ -12,6 +12,7 @@ import {
 } from '#common';
 import { TestReplicas } from '../../quorum/testing/world.ts';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
+import { deleteHolding } from './holder/holding-row.ts';
 import { volumeExports } from './nbd-exports.ts';
 import { createVolumes } from './volumes.ts';
 
@@ -19,13 +20,14 @@ const writeCount = 3;
 const sectorOf = (index: number) => Buffer.alloc(512, 0xa0 + index);
 
 /** A host flushes each write into the journal, or waits until the write has its own segment. */
-async function afterPowerLoss(place: 'journal' | 'segment') {
+async function afterPowerLoss(place: 'journal' | 'segment', hasLogGap = false) {
   const world = new TestReplicas({ devices: 1, replicas: 1 });
   const [{ tables, blobs }, disk] = [world.cluster(), new MemoryDisk()];
   const start = (clock: VirtualClock) =>
     createVolumes({
       ...{ tables, blobs, disk, clock, random: world.random, gateway: 'one', folder: '/log' },
       settings: { ...smallSettings, leaseMs: 600_000, idleCloseMs: 600_000 },
+      hasLogGap: async () => hasLogGap,
       secret: Buffer.alloc(32, 5),
       log: silentLogger,
       observers: noObservers,
@@ -55,7 +57,7 @@ async function afterPowerLoss(place: 'journal' | 'segment') {
   };
   const second = await blobWith(1);
   assert(second !== undefined, 'the second write is stored');
-  return { volumes, connect, memory, second };
+  return { volumes, connect, memory, second, tables, volume };
 }
 
 test.each([
@@ -99,4 +101,14 @@ test('a read error in a journal loses nothing if it passes', async () => {
   await (await connect()).read(0, content.length, content, 0);
   expect(content.equals(Buffer.concat([0, 1, 2].map(sectorOf)))).toBe(true);
   expect(await volumes.lostLogs.list()).toEqual([]);
+});
+
+test("a gap in the device's log is a loss for the volumes that were open, and no others", async () => {
+  const { volumes, connect, tables, volume } = await afterPowerLoss('journal', true);
+  await deleteHolding(tables, volume);
+  const { id } = await volumes.create({ name: 'later', project: 'p', sizeBytes: 4096 });
+  (await volumes.hold(id)).release();
+  await volumes.closeLeft();
+  expect((await volumes.lostLogs.list()).map(({ name }) => name)).toEqual(['db']);
+  await expect((await connect()).flush()).rejects.toMatchObject({ code: 'other-writer' });
 });

@@ -4,6 +4,7 @@ import type { EngineContext } from '../engine/context.ts';
 import { volumeIdBytes, volumeIdText } from '../engine/encoding.ts';
 import type { VolumeHead } from '../engine/head/head.ts';
 import { findHead } from '../engine/head/head-row.ts';
+import type { LostLogs } from './lost-logs.ts';
 import { checkNotOpenElsewhere, checkTakeoverSafe } from './open-elsewhere.ts';
 import { isBusyOrUnreachable, OpenVolumes, type OpenVolumesOptions } from './open-volumes.ts';
 
@@ -62,11 +63,16 @@ export class UnclosedVolumes {
 }
 
 /** The volumes that the previous process left open, as hexadecimal IDs. */
-export async function findUnclosedVolumes(context: EngineContext): Promise<ReadonlySet<string>> {
+export async function findUnclosedVolumes(
+  context: EngineContext,
+  { hasLogGap }: Pick<LostLogs, 'hasLogGap'>,
+): Promise<ReadonlySet<string>> {
   const { sharedSegments, oldLogs, openMarkers } = context;
   const noted: string[] = [];
+  // A gap may have held the change of the head that named this gateway.
   for (const id of openMarkers.volumes)
-    if (await isOpenHere(context, id)) noted.push(volumeIdBytes(id).toString('hex'));
+    if ((await isOpenHere(context, id)) || (await hasLogGap()))
+      noted.push(volumeIdBytes(id).toString('hex'));
     else await openMarkers.remove(id);
   return new Set([...sharedSegments.claimants(), ...oldLogs.claimants(), ...noted]);
 }

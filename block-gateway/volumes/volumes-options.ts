@@ -12,6 +12,8 @@ export interface VolumesOptions extends EngineOptions {
   /** Needed for volumes that share the blobs of objects. */
   readonly holds?: BlobHolds;
   readonly findMember?: (gateway: string) => string | undefined;
+  /** Whether a single replica has lost unknown writes of the previous process. */
+  readonly hasLogGap?: () => Promise<boolean>;
   /** If set, busy volumes move to other threads. */
   readonly workers?: VolumeThreadsOptions | undefined;
 }

@@ -30,7 +30,7 @@ import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { Traffic } from './holder/traffic.ts';
 import { usageOf } from './holder/usage.ts';
 import { findByName, type IndexPage, pageIndex, settleIndex } from './index-rows.ts';
-import { hasLostLog, LostLogs } from './lost-logs.ts';
+import { LostLogs } from './lost-logs.ts';
 import { checkVolumeRequest, type NewContent, sectorAlignedSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader, type ReadOptions } from './point-reader.ts';
@@ -108,11 +108,11 @@ export class VolumesOfGateway implements Volumes {
     this.options = options;
     this.engine = engine;
     this.lostWrites = engine.lostWrites;
-    this.lostLogs = new LostLogs(options.tables);
     const { clock, settings, log, tables, random } = options;
     const { context } = engine;
     const secret = options.secret ?? random.bytes(32);
     this.attachments = new Attachments({ tables, clock, random, secret });
+    this.lostLogs = new LostLogs(context, this.attachments, options.hasLogGap);
     this.left = new UnclosedVolumes({ clock, settings, log, open: (id) => this.openNow(id) });
     this.held = this.left.held;
     this.threads = options.workers && new VolumeThreads(options.workers, { ...options, engine });
@@ -294,7 +294,7 @@ export class VolumesOfGateway implements Volumes {
 
   /** Closes the volumes that the previous process left open, so other gateways can open them. */
   async closeLeft(): Promise<void> {
-    await this.left.closeAll(await findUnclosedVolumes(this.engine.context));
+    await this.left.closeAll(await findUnclosedVolumes(this.engine.context, this.lostLogs));
   }
 
   /** For a content that a lost data folder may have had open. */
@@ -372,15 +372,14 @@ export class VolumesOfGateway implements Volumes {
   private async openNow(id: string): Promise<HeldVolume> {
     let before = await this.heads.get(id);
     checkReady(before);
-    const onLostWrites = () => this.lostLogs.note(before, this.options.clock.latestUs());
-    // The open removes the evidence.
-    if (hasLostLog(this.engine.context, before)) await onLostWrites();
     const mayOpen = (head: VolumeHead) => {
       this.router.checkRouted(head);
       this.left.check(head, this.options.gateway);
       before = head;
     };
-    const volume = await this.engine.open(id, mayOpen, { onLostWrites });
+    const volume = await this.lostLogs.during(before, (onLostWrites) =>
+      this.engine.open(id, mayOpen, { onLostWrites }),
+    );
     await this.router.opened(before);
     // Not awaited: `endLeft` needs the open volume, which is available only after this method
     // returns.

@@ -30,6 +30,7 @@ import { projectOf } from './overview/usage-metrics.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { LazyRegions } from './regions/lazy-regions.ts';
 import type { Storage } from './storage.ts';
+import { logGapProblems } from './volumes/log-gaps.ts';
 import { watchLostLogs } from './volumes/lost-logs.ts';
 import { lostWritesLines } from './volumes/lost-writes.ts';
 import { meterWork } from './work-metrics.ts';
@@ -102,11 +103,12 @@ export async function openStatus(
   });
   const lostLogs = watchLostLogs(parts.gateway, context);
   return async () => {
-    const [status, count, backup, lost] = await Promise.all([
+    const [status, count, backup, lost, gaps] = await Promise.all([
       watched(),
       parts.census.refresh(),
       parts.backups.status(),
       lostLogs(),
+      logGapProblems(folder, context.clock),
     ]);
     const { suspectBytes } = parts.replicator.status().reclaim;
     const fill = fillOf(status, {
@@ -125,6 +127,7 @@ export async function openStatus(
           'lost-data',
           lost.map(({ what, remedy }) => `${what} are lost. Remedy: ${remedy}`),
         ),
+        ...ofKind('lost-data', gaps),
         ...ofKind('backup', backup?.problems ?? []),
       ]),
       notes: [...status.notes, ...(backup?.notes ?? [])],

@@ -4,6 +4,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import type { DeviceStore } from '../store/device-store.ts';
+import { listLogGaps } from '../store/lost-files/log-gaps.ts';
 import {
   CountedDevice,
   inFileBytes,
@@ -168,6 +169,13 @@ describe('an index rebuild', () => {
     await overwrite(world, 3, 64);
     await stopAtHalf(world);
     expect((await (await world.open()).status()).refilling).toBe(true);
+  });
+
+  test.each([true, false])('marks a gap only without other replicas: %s', async (hasPeers) => {
+    const world = await filled();
+    await overwrite(world, 3, 64);
+    await new CountedDevice(world.disk).open({ hasPeers });
+    expect(await listLogGaps(world.disk, '/device')).toHaveLength(hasPeers ? 0 : 1);
   });
 });
 

@@ -42,6 +42,7 @@ import { type DeviceStore, DiskDevice } from './device-store.ts';
 import { Fences } from './fences.ts';
 import { DeviceFormat, type DeviceIdentity, ensureIdentity, seedOf } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
+import { markLogGap } from './lost-files/log-gaps.ts';
 import { checkLog, markLostLog } from './lost-files/lost-log.ts';
 import { StraySlots } from './lost-files/stray-slots.ts';
 import { checkpoint, matchFiles, type OpenedIndex, openIndex } from './open-index.ts';
@@ -438,7 +439,7 @@ async function replayLog(
   { committer, ...parts }: ReplayParts & { readonly committer: Committer },
 ): Promise<Recovered> {
   const { index, ledger, link } = opened;
-  const { folder, settings, log: logger } = options;
+  const { disk, folder, settings, log: logger } = options;
   const isNew = opened.batch === 0;
   // A partly rebuilt index is valid up to its log position, so a restart resumes it.
   if (isNew && !opened.isMiscounted) await index.apply(new Map([[formatKey, indexFormat]]));
@@ -458,7 +459,7 @@ async function replayLog(
       checkpointBytes: settings.checkpointBytes,
       checkpoint: () => checkpoint(index, committer.lastBatch),
       onGap: async () => {
-        if (!hasGap && options.hasPeers()) await refill.begin();
+        if (!hasGap) await (options.hasPeers() ? refill.begin() : markLogGap(disk, folder));
         hasGap = true;
       },
       onSlot: (slot) => {

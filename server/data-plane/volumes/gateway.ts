@@ -21,6 +21,7 @@ import type { TlsIdentity } from '#wire';
 import { allowGuestAccess, hostSocketOf } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
 import type { ServerContext } from '../../process/context.ts';
+import { watchNewLogGaps } from './log-gaps.ts';
 import { explainAbsence, type IsRestoring } from './restoring.ts';
 
 export interface GatewayParts {
@@ -63,7 +64,9 @@ export async function openGateway(
   const secret = ensureSecret(folder, 'volume-attachments', () => randomHex(random, 32));
   const local = { disk: folder.disk, folder: folder.path('gateway') };
   const memory = await context.machine.openMemory({ ...local, clock: context.clock, random, log });
+  const { hasLogGap, markSeen } = watchNewLogGaps(folder, context.clock);
   const volumes = await createVolumes({
+    hasLogGap,
     tables: cluster.tables,
     blobs: cluster.blobs,
     cluster: traits,
@@ -135,7 +138,13 @@ export async function openGateway(
     async listen(baseAddress) {
       await server.listen(addressOf(baseAddress, 'nbd'));
       await listenAt(socketPath);
-      void volumes.closeLeft();
+      void volumes
+        .closeLeft()
+        .then(() =>
+          markSeen().catch((err: unknown) =>
+            log.warn({ err }, 'could not mark a gap in a log as seen'),
+          ),
+        );
       const targets = new Iscsi({
         folder: folder.path('iscsi'),
         portal: portalOf(baseAddress, settings),
