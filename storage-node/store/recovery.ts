@@ -8,15 +8,17 @@
  * 3. Records are applied with the same code as normal writes, a thousand per index batch.
  * 4. A long replay makes checkpoints, so that a restart resumes it. A gap is recorded before the
  *    index passes it.
+ * 5. A read error among the records ends the replay. The error may pass, whereas a record that the
+ *    replay has skipped is lost for good.
  */
 
-import { directBlockBytes, type Logger } from '#common';
+import { directBlockBytes, Failure, type Logger } from '#common';
 import { refusalOf } from '../failures.ts';
 import type { ReadableFile } from '../index/level-files.ts';
 import { checkLogHeader, type Log, type LogPosition, logHeaderBytes } from '../log/log.ts';
 import { matches, recordTypes } from '../log/record.ts';
 import { type LogItem, walkLog } from '../log/walk-log.ts';
-import type { BadSectors } from './bad-sectors.ts';
+import { type BadSectors, isDiskError } from './bad-sectors.ts';
 import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
 import { effectsOf, type ReplayedRecord, type ReplayParts } from './replay.ts';
@@ -26,7 +28,7 @@ import { SalvagedFile } from './salvaged-file.ts';
 
 interface LogFile {
   readonly number: number;
-  readonly file: ReadableFile;
+  readonly file: Pick<ReadableFile, 'read'>;
 }
 
 /** The total is an estimate, since files are not opened in advance. */
@@ -87,17 +89,19 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
   for (const number of log.numbers(from.file)) {
     const pinned = log.pin(number);
     if (pinned === undefined) continue;
-    const file = { number, file: new SalvagedFile(pinned.file, options.badSectors) };
+    const file = { number, file: withRemedy(pinned.file, options.badSectors) };
+    // Only for the bytes outside the replayed range.
+    const salvaged = new SalvagedFile(pinned.file, options.badSectors);
     const isLast = --filesLeft === 0;
     try {
-      const size = await file.file.size();
+      const size = await pinned.file.size();
       log.setSize(number, size);
       const totalBytes = log.sizeBytes + filesLeft * fileBytes;
       const onOffset = (offset: number) =>
         options.onProgress({ doneBytes: log.sizeBytes - size + offset, totalBytes });
       const start = number === from.file ? Math.max(from.offset, logHeaderBytes) : logHeaderBytes;
       onOffset(Math.min(start, size));
-      const isHeaderWritten = await hasHeader(file);
+      const isHeaderWritten = await hasHeader(salvaged);
       if (!isLast) end = size;
       else if (size < logHeaderBytes) end = 0;
       else {
@@ -111,8 +115,8 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
       uncheckedBytes += size - start;
       // The next write repeats the last partial block, which the replay may not have read.
       if (isLast && end % directBlockBytes > 0 && !options.badSectors.hasCopies())
-        await file.file.read(Buffer.alloc(1), end - 1);
-      isLastBad = file.file.hasBadBlocks && end > 0;
+        await salvaged.read(Buffer.alloc(1), end - 1);
+      isLastBad = salvaged.hasBadBlocks && end > 0;
     } finally {
       await log.unpin(pinned);
     }
@@ -129,10 +133,19 @@ function checkNotAborted({ signal }: RecoveryOptions): void {
   if (signal?.aborted === true) throw refusalOf('closed');
 }
 
-async function hasHeader(file: LogFile): Promise<boolean> {
+function withRemedy(file: ReadableFile, badSectors: BadSectors): LogFile['file'] {
+  const explain = (cause: unknown): never => {
+    if (!isDiskError(cause) || badSectors.hasCopies()) throw cause;
+    const message = `The log file ${file.path} cannot be read, and its records have no other replica. Check the disk and start again. If a sector stays bad, run \`pileus down\` and replace the file with a copy made by ddrescue, which loses only the records in that sector`;
+    throw new Failure('unreachable', 'disk-error', message, { cause, facts: { path: file.path } });
+  };
+  return { read: (...values) => file.read(...values).catch(explain) };
+}
+
+async function hasHeader(file: ReadableFile): Promise<boolean> {
   const header = Buffer.alloc(logHeaderBytes);
-  const got = await file.file.read(header, 0);
-  checkLogHeader(header.subarray(0, got), file.file.path);
+  const got = await file.read(header, 0);
+  checkLogHeader(header.subarray(0, got), file.path);
   return got === logHeaderBytes && header.some((byte) => byte !== 0);
 }
 

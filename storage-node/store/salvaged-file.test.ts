@@ -40,6 +40,33 @@ async function countLost(device: DeviceStore): Promise<number> {
   return reads.filter(({ status }) => status === 'rejected').length;
 }
 
+/** Leaves what ddrescue does: a readable file with zeroes in place of the bad block. */
+async function rescue(world: CountedDevice, path: string, offset: number): Promise<void> {
+  world.badBlocks.clear();
+  const file = await world.disk.open(path, 'write');
+  await file.write([Buffer.alloc(Math.min(4096, (await file.size()) - offset))], offset);
+  await file.close();
+}
+
+test.each(['kept', 'lost'])('an error that passes costs no record (index %s)', async (how) => {
+  const intact = await filled();
+  for (const path of intact.logs) {
+    const file = await intact.world.disk.open(path, 'read');
+    for (let offset = 0; offset < (await file.size()); offset += 4096) {
+      const world = await intact.world.killed();
+      world.badBlocks.set(path, offset);
+      const options = { ...alone, index: how === 'lost' ? new MemoryIndex() : world.index };
+      const [first] = await Promise.allSettled([world.open(options)]);
+      if (first.status === 'fulfilled') await first.value.close();
+      else expect(first.reason.message).toContain(`The log file ${path} cannot be read`);
+      world.badBlocks.clear();
+      const device = await world.open(options);
+      expect(await countLost(device), `${path} at ${offset}`).toBe(0);
+      await device.close();
+    }
+  }
+});
+
 test.each(['kept', 'lost'])('any block of the log costs only its blobs (index %s)', async (how) => {
   const intact = await filled();
   for (const path of intact.logs) {
@@ -48,7 +75,12 @@ test.each(['kept', 'lost'])('any block of the log costs only its blobs (index %s
       const world = await intact.world.killed();
       world.badBlocks.set(path, offset);
       const options = { ...alone, index: how === 'lost' ? new MemoryIndex() : world.index };
-      let device = await world.open(options);
+      let device = await world.open(options).catch(async (error: Error) => {
+        expect(how === 'lost' || path === intact.logs.at(-1), 'the file is replayed').toBe(true);
+        expect(error.message).toContain('ddrescue');
+        await rescue(world, path, offset);
+        return await world.open(options);
+      });
       await putBlobs(device, [100], blobBytes);
       await device.close();
       device = await world.open(options);

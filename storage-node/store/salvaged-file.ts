@@ -1,7 +1,7 @@
 /**
- * Reads the bad sectors of a file as zeroes, in a store that has the only copy of its data. The
- * checksums of the log and the index then treat them like any other damage. Otherwise one bad
- * sector would keep the whole store from opening.
+ * Reads the bad sectors of a file as zeroes, in a store that has the only copy of its data.
+ * Otherwise one bad sector would keep the whole store from opening. Since the error may pass, this
+ * is only for bytes that the store can do without: the index, and what a replay does not apply.
  */
 import { alignedPool, directBlockBytes, giveBack } from '#common';
 import type { ReadableFile } from '../index/level-files.ts';
