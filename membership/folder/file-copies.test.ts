@@ -130,6 +130,10 @@ test('a file with a bad sector is restored, and so is a copy with one', () => {
   expect(scrubWithBad('pileus.json')).toEqual({ ...replaced, restored: ['pileus.json'] });
   write('second', 1_700_000_001);
   expect(scrubWithBad('pileus.json'), 'with an older copy').toEqual({ ...kept, text: 'second' });
+  write('just before a stop', Date.now() / 1000);
+  scrubFiles(folder, { isStopping: true });
+  write('moved in', 1_700_000_002);
+  expect(scrubWithBad('pileus.json'), 'with an old time').toEqual({ ...kept, text: 'moved in' });
   badFile = fs.statSync(real.path('pileus.json')).ino;
   writeIfChanged(folder.files, real.path('pileus.json'), 'third');
   expect(fs.readFileSync(real.path('pileus.json'), 'utf8')).toBe('third');

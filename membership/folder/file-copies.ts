@@ -22,7 +22,6 @@ const restoredMax = 20;
 const everyMs = 20_000;
 /** Modification times are coarse, so a new file can change again with the same time. */
 const settledMs = 2_000;
-const noTime = '0';
 
 interface Version {
   readonly changed: string;
@@ -31,10 +30,6 @@ interface Version {
 
 /** A file with a bad sector has no content. */
 type Reading = Version | { readonly changed: string; readonly content: undefined };
-
-interface Copy extends Version {
-  readonly copiedNs: bigint;
-}
 
 interface Occasion {
   /** No later scrub follows, so a file that has just changed is copied too, without its time. */
@@ -153,15 +148,14 @@ function keepFile(
   const now = isRotten ? readFile(folder, path) : current;
   if (now?.content === undefined) return isRotten;
   if (isSettled(folder, now)) writeCopy(folder, copyPath, now);
-  else if (isStopping) writeCopy(folder, copyPath, { ...now, changed: noTime });
+  else if (isStopping) writeCopy(folder, copyPath, { ...now, changed: '0' });
   return isRotten;
 }
 
-/** An unreadable file that is newer than its copy stays, because the error may pass. */
-function isDamaged(current: Reading, copy: Copy): boolean {
+/** An unreadable file with another time than its copy stays, because the error may pass. */
+function isDamaged(current: Reading, copy: Version): boolean {
   if (copy.changed === current.changed) return true;
-  if (current.content !== undefined) return hasZeroedSector(current);
-  return copy.changed === noTime && BigInt(current.changed) <= copy.copiedNs;
+  return current.content !== undefined && hasZeroedSector(current);
 }
 
 function unlessBadSector(error: unknown): undefined {
@@ -235,15 +229,13 @@ async function readDeviceFile(folder: DataFolder, path: string): Promise<Reading
   }
 }
 
-function readCopy(folder: DataFolder, path: string): Copy | undefined {
-  const { content: bytes, changed: copied = noTime } = readFile(folder, path) ?? {};
+function readCopy(folder: DataFolder, path: string): Version | undefined {
+  const bytes = readFile(folder, path)?.content;
   const end = bytes?.indexOf('\n') ?? -1;
   if (bytes === undefined || end < 0) return undefined;
   const [changed = '', sum] = bytes.toString('latin1', magic.length + 1, end).split(' ');
   const content = bytes.subarray(end + 1);
-  return sum === sumOf(changed, content)
-    ? { changed, content, copiedNs: BigInt(copied) }
-    : undefined;
+  return sum === sumOf(changed, content) ? { changed, content } : undefined;
 }
 
 function writeCopy(folder: DataFolder, path: string, { changed, content }: Version): void {

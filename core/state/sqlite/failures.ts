@@ -26,7 +26,13 @@ export function sqliteFailure(error: StatementError): Failure {
         options,
       );
     case 8458: // SQLITE_IOERR_CORRUPTFS, which a read of a bad sector returns
-      return new Failure('corrupt', 'state-corrupt', damagedText, options);
+      // Not `corrupt`: the error may pass, and the file may be newer than its second copy.
+      return new Failure(
+        'unreachable',
+        'disk-error',
+        'The SQLite database cannot be read. Check the disk and start again. If a sector stays bad, run pileus down, move state/pileus.sqlite* out of the data folder, and run pileus up, which rebuilds the database from its second copy',
+        options,
+      );
   }
   switch (primaryOf(error.sqliteCode)) {
     case 5: // SQLITE_BUSY

@@ -155,7 +155,7 @@ describe('state on SQLite', () => {
   });
 });
 
-it('counts a bad sector as damage, which a start repairs, but not a failed write', () => {
+it('does not count a read error as damage, for which a start would replace the file', () => {
   const kindOf = (sqliteCode: number) => sqliteFailure({ message: 'I/O error', sqliteCode }).kind;
-  expect([8458, 778].map(kindOf)).toEqual(['corrupt', 'unreachable']);
+  expect([8458, 778, 11].map(kindOf)).toEqual(['unreachable', 'unreachable', 'corrupt']);
 });
