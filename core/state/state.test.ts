@@ -220,7 +220,10 @@ describe.each(engines)('state on %s', (engine) => {
     await state.close();
     const db = state.db.$extendTables<Tables>();
     const failure = await failureOf(db.selectFrom('fruit').selectAll().execute());
-    expect(failure).not.toBe('no failure');
+    expect(failure).toBe('closed state-closed');
+    expect(await failureOf(db.deleteFrom('fruit').execute())).toBe(failure);
+    for (const options of [{}, { lock: 'fruit' }])
+      expect(await failureOf(state.transaction(async () => {}, options))).toBe(failure);
   });
 });
 

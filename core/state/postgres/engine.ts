@@ -31,12 +31,13 @@ const within = new AsyncLocalStorage<{ isOpen: boolean }>();
 export class PostgresEngine implements Engine {
   readonly db: Kysely<unknown>;
   private readonly options: PostgresOptions;
+  private readonly pool: ConnectionPool;
   private readonly queues = new Map<string, Gate>();
 
   constructor(options: PostgresOptions) {
     this.options = options;
     const { url, connectionsMax, waitingMax, transactionTimeoutMs } = options.settings;
-    const pool = new ConnectionPool({
+    this.pool = new ConnectionPool({
       url,
       connectionsMax,
       waitingMax,
@@ -45,7 +46,7 @@ export class PostgresEngine implements Engine {
       connecting: () => this.refuseSecond(),
     });
     this.db = new Kysely<unknown>({
-      dialect: new PostgresDialect({ pool }),
+      dialect: new PostgresDialect({ pool: this.pool }),
       plugins: [insertObserverPlugin],
     });
   }
@@ -77,7 +78,7 @@ export class PostgresEngine implements Engine {
   }
 
   async close(): Promise<void> {
-    await this.db.destroy();
+    await this.pool.end();
   }
 
   private refuseSecond(): void {

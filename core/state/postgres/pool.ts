@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { PostgresPool, PostgresPoolClient } from 'kysely';
 import pg from 'pg';
 import { Failure, Gate, type Logger, systemClock } from '#common';
+import { stateClosed } from '../engine.ts';
 import { enterInTime, sessionLimitsSql, silenceLimitMs } from './deadlines.ts';
 import {
   connectionFailure,
@@ -50,6 +51,7 @@ export class ConnectionPool implements PostgresPool {
   private readonly statementNames = new Map<string, string>();
   /** Rises after a failover or a migration, which retires older connections and statements. */
   private generation = 0;
+  private ended: Promise<void> | undefined;
   private readonly generations = new WeakMap<pg.PoolClient, number>();
   private readonly unreplicated = new WeakSet<pg.PoolClient>();
 
@@ -74,7 +76,8 @@ export class ConnectionPool implements PostgresPool {
   }
 
   end(): Promise<void> {
-    return this.pool.end();
+    this.ended ??= this.pool.end();
+    return this.ended;
   }
 
   async connect(): Promise<PostgresPoolClient> {
@@ -99,6 +102,7 @@ export class ConnectionPool implements PostgresPool {
 
   private async checkOut(): Promise<pg.PoolClient> {
     for (;;) {
+      if (this.ended !== undefined) throw stateClosed();
       const client = await this.pool.connect();
       const generation = this.generations.get(client);
       if (generation === this.generation) return client;

@@ -2,6 +2,7 @@
 import type { EventEmitter } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { Failure } from '#common';
+import { stateClosed } from '../engine.ts';
 import { sqliteFailure } from './failures.ts';
 import type {
   ConnectionName,
@@ -38,7 +39,7 @@ class SqliteThread {
     this.handle = handle;
     this.handle.on('message', (reply: ThreadReply) => this.client?.settle(reply));
     this.handle.on('error', (error) => this.end(threadFailure(error)));
-    this.handle.on('exit', () => this.end(closed()));
+    this.handle.on('exit', () => this.end(stateClosed()));
   }
 
   private end(failure: Failure): void {
@@ -116,13 +117,13 @@ export class SqliteClient {
   async close(): Promise<void> {
     if (this.ended !== undefined) return;
     const done = this.send((id) => ({ id, close: true }));
-    this.ended = closed();
+    this.ended = stateClosed();
     await done;
     this.releaseThread();
   }
 
   private releaseThread(): void {
-    this.ended ??= closed();
+    this.ended ??= stateClosed();
     this.thread.client = undefined;
     if (this.thread.isGone) return;
     if (this.thread.handle instanceof Worker && idleThreads.length < idleThreadsMax)
@@ -158,13 +159,6 @@ export class SqliteClient {
     for (const entry of waiting) entry.reject(this.ended);
   }
 }
-
-const closed = () =>
-  new Failure(
-    'closed',
-    'state-closed',
-    'The database is closed. Retry when the control plane has restarted',
-  );
 
 const threadFailure = (error: unknown) =>
   sqliteFailure({ message: error instanceof Error ? error.message : String(error), sqliteCode: 0 });

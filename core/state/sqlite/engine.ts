@@ -50,10 +50,7 @@ export async function sqliteEngine({
     db,
     transaction: (work) => db.transaction().execute(work),
     locked: (_name, work) => work(db),
-    close: async () => {
-      await db.destroy();
-      await client.close();
-    },
+    close: () => client.close(),
   };
 }
 
