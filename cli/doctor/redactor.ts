@@ -1,4 +1,4 @@
-/** Redacts secrets in text: this data folder's by value, and others by their field name. */
+/** Redacts secrets in text: this data folder's by value, and others by their place. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -13,6 +13,10 @@ const named = [
   /((?:"|\b)[\w-]*(?:pass(?:word|phrase|wd)?|secret|token|credential|access_?key)[\w-]*"?\s*[:=]\s*)("(?:[^"\\]|\\.)*"|'[^']*'|[^\s,}]+)/gi,
   // http://user:password@host
   /(\w:\/\/[^\s/:@]*:)([^\s/@]+)(?=@)/g,
+  // A webhook has its secret anywhere after the host.
+  /(\w:\/\/[^\s"\\/?#]+[/?#])([^\s"\\]+)/g,
+  // nats://token@host
+  /(\w:\/\/)([^\s"\\/:@]+)(?=@)/g,
   /(\b(?:Bearer|Basic|AWS4-HMAC-SHA256)\s+)(\S+)/gi,
   /(-----BEGIN [A-Z ]*PRIVATE KEY-----)([\s\S]*?)(?=-----END)/g,
 ];
