@@ -1,6 +1,7 @@
 /** `pileus data-key …`: the named keys that wrap the keys of encrypted objects. */
 
 import type { Command } from 'commander';
+import { Failure } from '#common/failure';
 import type { KeyVersion } from '#core/control/calls/call-results';
 import { call } from '#server/operator/client';
 import { step } from '../progress.ts';
@@ -32,6 +33,11 @@ function retireCommand(): Command {
     await call(folder, 'key-retire', { key });
     const versions = await waitFor(500, async (line) => {
       const found = await call(folder, 'key-show', { key });
+      const failure = found.find((one) => one.failure !== undefined)?.failure;
+      if (failure !== undefined) {
+        const message = `The retirement of the data key ${key} keeps failing, and the cloud keeps retrying it: ${failure.message}`;
+        throw new Failure(failure.kind, 'retirement-failing', message);
+      }
       line.show(step('Rewrapping the keys of objects,'));
       return found.some(({ state }) => state === 'retiring') ? undefined : found;
     });

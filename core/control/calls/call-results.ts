@@ -2,7 +2,7 @@
 
 import type { AttachmentCredentials } from '#block-gateway';
 import type { Freed } from '#block-gateway/backups';
-import type { SuspectDocument } from '#common';
+import type { FailureKind, SuspectDocument } from '#common';
 import type {
   ExportConnection,
   HolderView,
@@ -112,6 +112,8 @@ export interface KeyVersion {
   readonly created: string;
   /** Since 0.8. */
   readonly state?: 'current' | 'former' | 'retiring' | 'retired';
+  /** The last error of a retirement that keeps failing. */
+  readonly failure?: { readonly kind: FailureKind; readonly message: string };
 }
 
 export interface MasterKeyState {

@@ -45,4 +45,12 @@ test('a key with a version that cannot be decrypted delays no other retirement',
     { state: 'retiring' },
     {},
   ]);
+
+  const failure = async () => (await calls['key-show']({ key: 'a' }, () => {}))[0]?.failure;
+  expect(await failure()).toBeUndefined();
+  const [third] = await Promise.allSettled([retirement.step()]);
+  const { kind, message } = third.status === 'rejected' ? third.reason : expect.unreachable();
+  expect(await failure()).toEqual({ kind, message: expect.stringContaining(message) });
+  await calls['key-retire']({ key: 'a' }, () => {});
+  expect(await failure()).toBeUndefined();
 });

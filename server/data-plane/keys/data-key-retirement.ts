@@ -1,5 +1,5 @@
 /** The operator's calls on data keys, and the job that retires their former versions. */
-import { Failure, type StepOutcome } from '#common';
+import { Failure, isFailure, messageOf, type StepOutcome } from '#common';
 import type { KeyVersion } from '#core/control/calls/call-results';
 import type { Handlers } from '#core/control/calls/call-table';
 import { containerTable, type ObjectService, retireVersions } from '#objects';
@@ -14,6 +14,8 @@ export interface RetirementParts {
 const requests = { kind: 'key-retirement', owner: '' };
 /** The key of `core/secret`, whose payloads are in the database and in its backups. */
 const databaseKey = 'secrets';
+/** Fewer failures of a retirement are not reported to the operator who waits for it. */
+const failuresMin = 3;
 
 export class DataKeyRetirement {
   private readonly parts: RetirementParts;
@@ -23,6 +25,8 @@ export class DataKeyRetirement {
    * retirement.
    */
   private lastKey: string | undefined;
+  /** By key name, since the operator's last request. */
+  private readonly failures = new Map<string, { count: number; error: unknown }>();
 
   constructor(parts: RetirementParts) {
     this.parts = parts;
@@ -43,6 +47,7 @@ export class DataKeyRetirement {
       },
       'key-retire': async ({ key }) => {
         await records.put({ ...requests, name: key }, String(await this.newestOf(key)));
+        this.failures.delete(key);
         onRequest();
         return await this.versionsOf(key);
       },
@@ -74,9 +79,21 @@ export class DataKeyRetirement {
       for await (const key of verifier.partitionKeys(({ table }) => table === containerTable))
         yield key.partition;
     }
-    yield* retireVersions(objects, { name, below: Number(text), accounts });
-    const unlessNewer = (present: string | undefined) => (present === text ? undefined : present);
-    await objects.records.update({ ...requests, name }, unlessNewer, { frees: true });
+    try {
+      yield* retireVersions(objects, { name, below: Number(text), accounts });
+      const unlessNewer = (present: string | undefined) => (present === text ? undefined : present);
+      await objects.records.update({ ...requests, name }, unlessNewer, { frees: true });
+      this.failures.delete(name);
+    } catch (error) {
+      this.failures.set(name, { count: (this.failures.get(name)?.count ?? 0) + 1, error });
+      throw error;
+    }
+  }
+
+  private failureOf(key: string): Pick<KeyVersion, 'failure'> {
+    const { count = 0, error } = this.failures.get(key) ?? {};
+    if (count < failuresMin) return {};
+    return { failure: { kind: isFailure(error) ? error.kind : 'bug', message: messageOf(error) } };
   }
 
   private async newestOf(key: string): Promise<number> {
@@ -98,7 +115,8 @@ export class DataKeyRetirement {
     return (await keys.list(key)).map(({ name, version, createdUs, isRetired }, at, all) => {
       const created = new Date(createdUs / 1000).toISOString();
       const former = version < below ? 'retiring' : isRetired ? 'retired' : 'former';
-      return { name, version, created, state: at === all.length - 1 ? 'current' : former };
+      const state = at === all.length - 1 ? 'current' : former;
+      return { name, version, created, state, ...(state === 'retiring' && this.failureOf(key)) };
     });
   }
 }
