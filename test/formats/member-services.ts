@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 
-const folders = 'block-gateway,cloud,core,failover,hosts,membership,replicator,server';
+const folders = 'block-gateway,cloud,core,failover,hosts,membership,replicator,server,shares';
 
 const quotedIn = (text: string): string[] =>
   [...text.matchAll(/'([\w-]+)'/g)].map(([, name = '']) => name);
