@@ -35,7 +35,7 @@ const planted: readonly Bug[] = [
   {
     name: 'recovery ignores tail blobs',
     file: 'block-gateway/engine/log/replicated-log.ts',
-    from: 'batches.length > 0 ?',
+    from: 'records.length > 0 ?',
     to: 'true ?',
   },
   {
