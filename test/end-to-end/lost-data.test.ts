@@ -141,7 +141,7 @@ test('what a region or the backup holds returns with no command, and the rest is
     for (const volume of volumes) if (!(await isWhole(volume))) names.push(volume[0]);
     return names;
   };
-  expect(await unreadable()).toHaveLength(objects.size + volumes.size);
+  // The first failed read starts the repairs, so only their list shows that all were damaged.
   await until(async () => expect(await unreadable()).toEqual(['local/newer']));
   await until(async () =>
     expect((await verification())?.findings).toMatchObject([
@@ -149,11 +149,14 @@ test('what a region or the backup holds returns with no command, and the rest is
     ]),
   );
   const { stdout } = await pileus(['status', '--data', paris.data]);
-  expect(stdout).toMatch(
-    /^repaired: object local\/file of project admin, from the off-site backup/m,
-  );
-  expect(stdout).toMatch(/^repaired: current version \w+ of shared\/row .*, from region oslo/m);
-  expect(stdout).toMatch(/^repaired: volume mirrored .*, from region oslo/m);
+  const repaired = (what: string, from: string) =>
+    expect(stdout).toMatch(new RegExp(`^repaired: ${what}, from ${from}`, 'm'));
+  for (const name of Object.keys(sizes)) {
+    repaired(`object local/${name} of project admin`, 'the off-site backup');
+    repaired(`current version \\w+ of shared/${name} .*`, 'region oslo');
+  }
+  repaired('volume saved .*', 'the off-site backup');
+  repaired('volume mirrored .*', 'region oslo');
   expect(stdout).toContain('Lost for good: no intact copy is in the off-site backup');
 });
 
