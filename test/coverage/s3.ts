@@ -90,7 +90,7 @@ export const s3Sections: readonly string[] = [
   'S3 Control: ListTagsForResource, TagResource and UntagResource work on buckets; its other operations return NotImplemented.',
   '',
   "MinIO's extensions: `/minio/health/live`, `ready`, `cluster` and `cluster/read` work, and so do auto-extract and `metadata=true`; [Moving from MinIO](operator/migrate.md#extensions-of-s3) lists the others. `?maintenance=true`, the metrics API and the event stream of `mc watch` return NotImplemented.",
-  "MinIO's admin API, version 3: the calls of `mc admin user`, `group`, `policy`, `accesskey` and `info`, and of `mc quota`. Its other calls return NotImplemented.",
+  "MinIO's admin API, version 3: the calls of `mc admin user`, `group`, `policy`, `accesskey` and `info`, and of `mc quota`. `mc admin config` serves only the targets of notifications and of the audit log. Other calls and subsystems return NotImplemented.",
   'Not implemented: the notification events `s3:Replication:*`; STS with LDAP, client certificates or a plugin; service accounts of OpenID users.',
   '',
   'Answered NotImplemented: the parameters `PermissionsBoundary` and `PolicyArns`, and in policies the condition keys `aws:PrincipalTag`, `aws:RequestedRegion`, `aws:RequestTag`, `aws:ResourceTag`, `aws:TagKeys`, `aws:TokenIssueTime`, `s3:BucketTag`, `s3:InventoryAccessibleOptionalFields`, `s3:LocationConstraint`, `s3:ObjectCreationOperation` and `s3:TlsVersion` (except `NumericLessThan` 1.2).',
