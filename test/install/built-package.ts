@@ -1,12 +1,14 @@
 /** Builds the packages, only when a source file is newer, since that takes minutes. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { lockBuildOf } from '../support/build-lock.ts';
 import { root, runOk } from '../support/cloud.ts';
 import { trackedFiles } from '../tidy/sources.ts';
 
 const folder = join(root, '.cache', 'package');
 
 export async function builtPackage(): Promise<string> {
+  using _lock = await lockBuildOf(folder);
   fs.mkdirSync(folder, { recursive: true });
   const newest = Math.max(
     ...trackedFiles()
@@ -29,6 +31,7 @@ const patience = { timeoutMs: 900_000 };
 export async function builtImage(): Promise<string> {
   const deb = await builtPackage();
   const layout = join(folder, 'image');
+  using _lock = await lockBuildOf(layout);
   const index = join(layout, 'index.json');
   if (fs.existsSync(index) && fs.statSync(index).mtimeMs > fs.statSync(deb).mtimeMs)
     return `${layout}:latest`;

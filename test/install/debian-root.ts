@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { lockBuildOf } from '../support/build-lock.ts';
 import { type RunOptions, type RunResult, root, run, runOk } from '../support/cloud.ts';
 
 /** Cached for each list of packages, because building it takes a minute or more. */
@@ -24,9 +25,9 @@ export class DebianRoot {
     release = 'bookworm',
   ): Promise<DebianRoot> {
     const archive = emptyRoot(release, packages);
+    using _lock = await lockBuildOf(archive);
     if (!fs.existsSync(archive)) {
       const draft = `${archive}.new`;
-      fs.mkdirSync(join(archive, '..'), { recursive: true });
       const options = [
         '--verbose',
         '--variant=minbase',

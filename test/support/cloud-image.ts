@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { lockBuildOf } from './build-lock.ts';
 import { root, runOk } from './cloud.ts';
 
 const recipe = join(root, 'tools/cloud-image');
@@ -20,6 +21,7 @@ export async function cloudImage(more?: 'agents'): Promise<string> {
   const name = ['cloud-image', ...(more === undefined ? [] : [more])].join('-');
   const file = join(cacheFolder, `${name}-${hash.digest('hex').slice(0, 12)}.qcow2`);
   const args = more === undefined ? [file] : ['--with', join(recipe, more), file];
+  using _lock = await lockBuildOf(file);
   if (!fs.existsSync(file)) await runOk(join(recipe, 'build.sh'), args, { timeoutMs: buildMsMax });
   return file;
 }

@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
+import { lockBuildOf } from '../../support/build-lock.ts';
 import {
   type CloudInfo,
   launcher,
@@ -49,6 +50,7 @@ export const dataFormats: Readonly<Record<Release, number>> = {
 
 export async function releasedProgram(release: Release): Promise<ReleasedProgram> {
   const folder = join(releasesFolder, release);
+  using _lock = await lockBuildOf(folder);
   if (!fs.existsSync(folder)) {
     const draft = `${folder}.new`;
     fs.rmSync(draft, { recursive: true, force: true });
