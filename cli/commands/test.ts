@@ -74,7 +74,13 @@ export function testCommand(): Command {
         'at most so many files at once (default: two more than the processors, or 1 with --thorough)',
       ).argParser(integerArgument(1, 64)),
     )
-    .addOption(longOption('--record', 'also store the durations, by which the shards are balanced'))
+    .addOption(
+      // New durations would move files into a shard that has already run.
+      longOption(
+        '--record',
+        'also store the durations, by which the shards are balanced',
+      ).conflicts('shard'),
+    )
     .option('--triggers', 'print what runs each test file in CI, and run nothing')
     .option('--changed', 'only the files that uncommitted changes and unpushed commits can affect')
     .addOption(

@@ -43,6 +43,14 @@ test('each test file runs once, for a pull request or in a nightly shard', () =>
   expect(pathsOf(run, true)).toEqual(pathsOf(files, true));
 });
 
+test('a shard cannot change the durations that divide the other shards', async () => {
+  const command = testCommand()
+    .exitOverride()
+    .configureOutput({ writeErr: () => undefined });
+  const run = command.parseAsync(['--shard', '1/8', '--record', '--list'], { from: 'user' });
+  await expect(run).rejects.toMatchObject({ code: 'commander.conflictingOption' });
+});
+
 test('each contract is imported', () => {
   const all = sources();
   const imported = new Set(all.flatMap((one) => importsOf(one).map((name) => fileOf(one, name))));
