@@ -52,10 +52,7 @@ export const dateFunctions: Readonly<Record<string, (seconds: number) => number>
   day_of_week: at((date) => date.getUTCDay()),
   day_of_month: at((date) => date.getUTCDate()),
   day_of_year: at(
-    (date) =>
-      1 +
-      (date.getTime() - Date.UTC(date.getUTCFullYear(), 0)) / dayMs -
-      (date.getTime() % dayMs) / dayMs,
+    (date) => 1 + Math.floor((date.getTime() - Date.UTC(date.getUTCFullYear(), 0)) / dayMs),
   ),
   days_in_month: at((date) =>
     new Date(Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + 1, 0)).getUTCDate(),

@@ -58,6 +58,11 @@ async function ask(query: string, atMinute = 5): Promise<unknown> {
   );
 }
 
+it('gives the day of the year as a whole number, also before 1970', async () => {
+  expect(await ask('day_of_year(vector(1820879527)) == bool 256')).toEqual({ '': 1 });
+  expect(await ask('day_of_year(vector(-1))')).toEqual({ '': 365 });
+});
+
 it('gives the same results as Prometheus', async () => {
   for (const [query, expected] of [
     ['-2 ^ 2 + 7 % 4', -1],
