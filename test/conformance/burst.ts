@@ -6,14 +6,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '../support/cloud.ts';
-import {
-  type Call,
-  type Client,
-  type Json,
-  openClient,
-  projectScope,
-  SweepCloud,
-} from './guards/sweep-cloud.ts';
+import type { Call, Json } from './guards/calls.ts';
+import { type Client, openClient, projectScope, SweepCloud } from './guards/sweep-cloud.ts';
 
 export interface BurstLatencies {
   readonly what: string;

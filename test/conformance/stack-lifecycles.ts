@@ -1,4 +1,8 @@
-/** Creates, updates and deletes third-party templates on a real cloud. */
+/**
+ * Creates, updates and deletes third-party templates that need no other host, on a real cloud.
+ *
+ *     node test/conformance/stack-lifecycles.ts COUNT FOLDER...
+ */
 
 import * as fs from 'node:fs';
 import { relative } from 'node:path';
@@ -31,7 +35,7 @@ export const guestSettings = JSON.stringify({
   compute: { accelerator: process.env.PILEUS_ACCELERATOR ?? 'auto' },
 });
 
-export async function createSome(folders: readonly string[], count: number): Promise<void> {
+async function createSome(folders: readonly string[], count: number): Promise<void> {
   const cloud = await TestCloud.start('stack-lives', guestSettings);
   try {
     await runLifecycles(cloud, folders, count);
@@ -126,3 +130,5 @@ async function live(
     return `${done.join(', ')}, then ${messageOf(error)}`;
   }
 }
+
+if (import.meta.main) await createSome(process.argv.slice(3), Number(process.argv[2]));

@@ -1,10 +1,9 @@
 /**
  * Validates third-party templates, and reports what each one lacks.
  *
- *     node test/conformance/stack-templates.ts FOLDER...             # validate and summarize
- *     node test/conformance/stack-templates.ts --create 20 FOLDER... # also create, update, delete
+ *     node test/conformance/stack-templates.ts FOLDER...
  *
- * Files are read as the client reads them. Only templates that need no other host are created.
+ * Files are read as the client reads them.
  */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -163,21 +162,15 @@ async function verdict(client: ProjectClient, preview: string, path: string): Pr
 }
 
 if (import.meta.main) {
-  const [first, count, ...others] = process.argv.slice(2);
-  if (first === '--create') {
-    // Not awaited: that module imports this one, which must finish loading first.
-    void import('./stack-lifecycles.ts').then((lives) => lives.createSome(others, Number(count)));
-  } else {
-    const { TestCloud } = await import('../support/cloud.ts');
-    const cloud = await TestCloud.start('stack-templates');
-    const openstack = new OpenStackClient(cloud, { version: '3.59' });
-    try {
-      await openstack.ok(`image create --disk-format raw --file ${import.meta.filename} blank`);
-      await openstack.ok('keypair create --private-key /dev/null mine');
-      await validateAll(new ProjectClient(cloud), process.argv.slice(2));
-    } finally {
-      openstack.close();
-      await cloud.remove();
-    }
+  const { TestCloud } = await import('../support/cloud.ts');
+  const cloud = await TestCloud.start('stack-templates');
+  const openstack = new OpenStackClient(cloud, { version: '3.59' });
+  try {
+    await openstack.ok(`image create --disk-format raw --file ${import.meta.filename} blank`);
+    await openstack.ok('keypair create --private-key /dev/null mine');
+    await validateAll(new ProjectClient(cloud), process.argv.slice(2));
+  } finally {
+    openstack.close();
+    await cloud.remove();
   }
 }

@@ -1,6 +1,9 @@
-/** Outside `test/`, no files import each other in a circle, not even for types or lazily. */
+/** No files import each other in a circle, not even for types or lazily. */
 import { expect, test } from 'vitest';
 import { fileOf, importsOf, type Source, sources } from './sources.ts';
+
+/** Their machines, networks and faults hold the simulated world that holds them. */
+const exempt = /^test\/sim\/(members|product)\//;
 
 /** The strongly connected components, by Tarjan's algorithm. */
 function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
@@ -28,7 +31,7 @@ function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
 }
 
 test('no source file is in an import cycle', () => {
-  const checked = sources().filter(({ module }) => module !== 'test');
+  const checked = sources().filter(({ path }) => !exempt.test(path));
   const imported = (source: Source) =>
     importsOf(source).flatMap((name) => fileOf(source, name) ?? []);
   expect(circlesIn(new Map(checked.map((source) => [source.path, imported(source)])))).toEqual([]);

@@ -3,7 +3,7 @@
 import { serverActions } from '../../../compute-hooks/resources/actions/index.ts';
 import { volumeActions } from '../../../core/volume/resources/volume-actions.ts';
 import { universalStub } from '../../coverage/render.ts';
-import type { Ids } from './sweep-cloud.ts';
+import type { Ids } from './calls.ts';
 
 export interface SampleRequest {
   readonly body?: unknown;

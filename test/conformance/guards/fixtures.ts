@@ -1,6 +1,7 @@
 /** The requests that create a team's resources, in order, with the path segment of each ID. */
+
+import type { Ids, Json } from './calls.ts';
 import { plantedSecret } from './stack.ts';
-import type { Ids, Json } from './sweep-cloud.ts';
 
 export interface FixtureContext {
   readonly ids: Ids;

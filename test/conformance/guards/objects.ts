@@ -2,15 +2,9 @@
 import aws4 from 'aws4';
 import { queryActions, s3Routes } from '../../../proxy/s3/index.ts';
 import { swiftOperations } from '../../../proxy/swift/index.ts';
+import type { Call, SweepResponse } from './calls.ts';
 import type { Caller, Probe } from './probe.ts';
-import {
-  type Call,
-  type Client,
-  canaryWord,
-  type SweepCloud,
-  type SweepResponse,
-  type Team,
-} from './sweep-cloud.ts';
+import { type Client, canaryWord, type SweepCloud, type Team } from './sweep-cloud.ts';
 
 export interface S3Key {
   readonly access: string;

@@ -17,10 +17,10 @@ import { secretApiRoutes } from '../../../core/secret/service.ts';
 import { volumeApiRoutes } from '../../../core/volume/service.ts';
 import { universalStub } from '../../coverage/render.ts';
 import { explicitRequestsAt, type SampleRequest } from './bodies.ts';
+import type { Call, Ids, Json } from './calls.ts';
 import { examplesOf } from './examples.ts';
 import { fixtures, isCreatedBy } from './fixtures.ts';
 import { referenceTo, withPathIds } from './references.ts';
-import type { Call, Ids, Json } from './sweep-cloud.ts';
 
 export interface SweptRoute {
   /** `GET /network/v2.0/networks/:id` */

@@ -1,5 +1,5 @@
 /** The callers of a sweep, and the requests that it sends. */
-import type { Call } from './sweep-cloud.ts';
+import type { Call } from './calls.ts';
 
 export interface Probe {
   readonly place: string;

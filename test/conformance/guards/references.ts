@@ -1,5 +1,5 @@
 /** Maps path segments and property names to the IDs of a team's resources. */
-import type { Ids } from './sweep-cloud.ts';
+import type { Ids } from './calls.ts';
 
 /** Names that differ from the resource's own path segment. */
 const otherNames: Readonly<Record<string, string>> = {

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { WebSocket } from 'ws';
+import type { Json } from './calls.ts';
 import { callOf, type SweptRoute } from './openstack.ts';
 import { plantedSecret } from './stack.ts';
-import { type Json, openClient, type SweepCloud, type Team } from './sweep-cloud.ts';
+import { openClient, type SweepCloud, type Team } from './sweep-cloud.ts';
 
 export interface LeakSearch {
   readonly world: SweepCloud;

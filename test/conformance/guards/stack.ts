@@ -1,6 +1,6 @@
 /** A team's stack, with secrets in every field that stores values. */
 import { until } from '#common/testing/until';
-import type { Ids, Json, SweepCloud } from './sweep-cloud.ts';
+import type { Call, Ids, Json, SweepResponse } from './calls.ts';
 
 /** Sent only as a secret, so it must not appear in a reader's response, a log or a page. */
 export const plantedSecret = 'planted-91c4';
@@ -30,7 +30,7 @@ function templateOf(word: string): Json {
 
 /** Returns ids by the names of the parameters in orchestration's paths. */
 export async function stackOf(
-  world: SweepCloud,
+  world: { make(call: Call): Promise<SweepResponse> },
   { word, token, ids }: { readonly word: string; readonly token: string; readonly ids: Ids },
 ): Promise<Ids> {
   const request = async (method: string, below: string, body?: Json) => {

@@ -3,31 +3,12 @@
 import { Pool } from 'undici';
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '../../support/cloud.ts';
+import type { Call, Ids, Json, SweepResponse } from './calls.ts';
 import { fixtures } from './fixtures.ts';
 import { stackOf } from './stack.ts';
 
-export type Json = Readonly<Record<string, unknown>>;
-
-export interface SweepResponse {
-  readonly status: number;
-  readonly text: string;
-  readonly json: Json;
-  readonly headers: Readonly<Record<string, unknown>>;
-}
-
-export interface Call {
-  readonly method: string;
-  readonly path: string;
-  readonly token?: string;
-  readonly body?: unknown;
-  readonly headers?: Readonly<Record<string, string>>;
-}
-
 /** A canary in the names of the first team's resources. No other caller may see it. */
 export const canaryWord = 'canary-7f3a';
-
-/** A team's resource IDs, by the path segment before the ID, such as `networks`. */
-export type Ids = Readonly<Record<string, string>>;
 
 export interface Team {
   readonly name: string;

@@ -8,17 +8,12 @@
  * unchanged afterwards.
  */
 import { type Allowance, allowed, mayList } from './allowed.ts';
+import type { Call, SweepResponse } from './calls.ts';
 import { fixtures, isCreatedBy } from './fixtures.ts';
 import { callOf, type SweptRoute } from './openstack.ts';
 import type { Caller, Probe } from './probe.ts';
 import { withPathIds } from './references.ts';
-import {
-  type Call,
-  type Client,
-  canaryWord,
-  type SweepResponse,
-  type Team,
-} from './sweep-cloud.ts';
+import { type Client, canaryWord, type Team } from './sweep-cloud.ts';
 
 export interface Finding {
   /** `other member: PUT /network/v2.0/subnets/:id` */

@@ -1,7 +1,10 @@
 /** A multipart upload by a client that retries or aborts after an unknown outcome. */
 
+import type { Random, VirtualClock } from '#common';
+import type { ObjectRef, ObjectService } from '#objects';
+import type { RecordedSteps } from '../simulation/record.ts';
+import type { Contents } from './contents.ts';
 import type { KeyHistory } from './key-history.ts';
-import type { ObjectClient } from './object-clients.ts';
 import { ignoringFailures, refusedBy } from './refused-by.ts';
 import { completes } from './versions-model.ts';
 
@@ -10,12 +13,27 @@ const triesMax = 4;
 /** Delays between retries. The last exceeds the deletion delay of blobs. */
 const restsMs = [12_000, 12_000, 150_000];
 
+type Work<T> = (service: ObjectService, ref: ObjectRef) => Promise<T>;
+
+interface Uploader {
+  readonly parts: {
+    readonly random: Random;
+    readonly contents: Contents;
+    readonly time: VirtualClock;
+  };
+  length(): number;
+  some<T>(from: readonly T[]): T;
+  ask<T>(name: KeyHistory, run: Work<T>): Promise<T | 'died'>;
+  change<T>(name: KeyHistory, run: Work<T>, kind: 'long'): Promise<T | 'died'>;
+  record<T>(name: KeyHistory, what: string, steps: RecordedSteps<T>): Promise<T | undefined>;
+}
+
 interface Part {
   readonly number: number;
   readonly etag: string;
 }
 
-export async function completeUpload(client: ObjectClient, name: KeyHistory): Promise<void> {
+export async function completeUpload(client: Uploader, name: KeyHistory): Promise<void> {
   const { random, contents, time } = client.parts;
   const { write, bytes } = contents.make(client.length());
   const uploadId = await ignoringFailures(() =>

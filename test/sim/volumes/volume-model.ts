@@ -1,7 +1,6 @@
 /** A volume's expected state: its content, snapshots and guests. */
 import type { Bounds, Content, Moment, Moments, Write } from './content.ts';
 import type { Gateway } from './gateway.ts';
-import type { Guest } from './guest.ts';
 import { type Stamp, stampOf } from './stamps.ts';
 
 /** Immutable content: a snapshot or a backup. */
@@ -17,6 +16,15 @@ export interface Range {
   readonly count: number;
 }
 
+interface AttachedGuest {
+  readonly gateway: Gateway;
+  readonly errors: number;
+  cut(): void;
+  abandon(): void;
+  leave(): Promise<void>;
+  vanish(): void;
+}
+
 /** How far back points in time may be requested. */
 export const retainedMs = 60_000;
 
@@ -27,7 +35,7 @@ export class VolumeModel {
   content: Content;
   /** The gateway that its guests connect to. */
   home: Gateway;
-  readonly guests = new Set<Guest>();
+  readonly guests = new Set<AttachedGuest>();
   readonly points = new Map<string, Point>();
   /** Set during an operation, so that only one runs at a time. */
   isBusy = false;

@@ -5,13 +5,13 @@ import { backupRecords } from '#replicator/backup/backup-records';
 import type { CloudParts } from '#replicator/backup/cloud-parts';
 import { partsOfProject } from '../../../replicator/backup/testing/memory-files.ts';
 import { Violation } from '../fixture/fixture.ts';
-import type { MemoryCloud } from './memory-cloud.ts';
+import type { MachineCloud } from './machine-cloud.ts';
 
 const { signal } = new AbortController();
 const stepsMax = 100;
-const opened = new WeakMap<MemoryCloud, ReturnType<typeof open>>();
+const opened = new WeakMap<MachineCloud, ReturnType<typeof open>>();
 
-function open(cloud: MemoryCloud) {
+function open(cloud: MachineCloud) {
   const { objects, stores, parts: machine } = cloud.machine;
   const { accounts } = objects;
   let prefix = '';
@@ -32,14 +32,14 @@ function open(cloud: MemoryCloud) {
   return { parts, job, calls: backupCalls(parts, job, signal) };
 }
 
-export function backupsOf(cloud: MemoryCloud) {
+export function backupsOf(cloud: MachineCloud) {
   const backups = opened.get(cloud) ?? open(cloud);
   opened.set(cloud, backups);
   return backups;
 }
 
 /** Returns when the job rests without a problem. */
-export async function runBackups(cloud: MemoryCloud): Promise<void> {
+export async function runBackups(cloud: MachineCloud): Promise<void> {
   const { job } = backupsOf(cloud);
   for (let steps = 0; steps < stepsMax; steps++) {
     if ((await job.step(signal)) === 'busy') continue;

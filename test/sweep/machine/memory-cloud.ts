@@ -13,10 +13,11 @@ import { containerCalls } from '../../../server/data-plane/calls/container-calls
 import { importCalls } from '../../../server/data-plane/calls/import-calls.ts';
 import { DataKeyRetirement } from '../../../server/data-plane/keys/data-key-retirement.ts';
 import { type ObjectStore, objectCalls } from '../../../server/interfaces/storage-calls.ts';
-import type { Cloud, CloudVolumes, Request, Response } from '../fixture/cloud.ts';
+import type { Cloud, CloudImages, CloudVolumes, Request, Response } from '../fixture/cloud.ts';
 import { contentsOf } from '../fixture/contents.ts';
 import { backupsOf } from './cloud-backups.ts';
 import { type Machine, settings } from './machine.ts';
+import type { MachineCloud } from './machine-cloud.ts';
 import { MemorySql } from './memory-sql.ts';
 import { memoryImages, memoryVolumes } from './memory-volumes.ts';
 import { recordedVolumes } from './recorded-volumes.ts';
@@ -50,11 +51,11 @@ const directory = {
   projectIdsOf: async () => [],
 };
 
-export class MemoryCloud implements Cloud {
+export class MemoryCloud implements MachineCloud {
   readonly contents = contents;
   readonly account = accountOf(project);
-  readonly volumes = this.volumesByProject();
-  readonly images = memoryImages(this);
+  readonly volumes: CloudVolumes = this.volumesByProject();
+  readonly images: CloudImages = memoryImages(this);
   readonly machine: Machine;
   private readonly made = new Map<string, unknown>();
 

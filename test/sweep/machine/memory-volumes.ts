@@ -15,7 +15,7 @@ import { imageStore } from '../../../server/control-plane/images/image-store.ts'
 import { storedBytes } from '../../../server/control-plane/volumes/volume-objects.ts';
 import { imageContainer } from '../../../server/interfaces/storage-calls.ts';
 import type { CloudImages, CloudVolumes, ListedVolume, ObjectName } from '../fixture/cloud.ts';
-import type { MemoryCloud } from './memory-cloud.ts';
+import type { MachineCloud } from './machine-cloud.ts';
 
 const imageAccount = accountOf('service');
 
@@ -32,15 +32,15 @@ export const requestOf = (name: string): CreateVolume & { id: string } => ({
   project: projectOf(name),
 });
 
-const sourceOf = ({ store, account }: MemoryCloud, { bucket, key }: ObjectName) =>
+const sourceOf = ({ store, account }: MachineCloud, { bucket, key }: ObjectName) =>
   findOwnObject(store, account, { container: bucket, object: key });
 
-export async function bytesOf(cloud: MemoryCloud, object: ObjectName): Promise<StoredBytes> {
+export async function bytesOf(cloud: MachineCloud, object: ObjectName): Promise<StoredBytes> {
   return storedBytes({ objects: cloud.store, imageAccount }, await sourceOf(cloud, object));
 }
 
 export async function withVolume<T>(
-  { machine }: MemoryCloud,
+  { machine }: MachineCloud,
   name: string,
   use: (volume: Volume) => Promise<T>,
 ): Promise<T> {
@@ -81,7 +81,7 @@ const isBackupPin = ({ id }: { readonly id: string }): boolean => id.startsWith(
 export const isOfVolume = (one: { readonly snapshot?: string }) => one.snapshot === undefined;
 
 /** The checksum of a snapshot, or else of the volume. */
-export async function sumOf(cloud: MemoryCloud, name: string, snapshot?: string): Promise<number> {
+export async function sumOf(cloud: MachineCloud, name: string, snapshot?: string): Promise<number> {
   const volumes = await cloud.machine.volumes();
   const { volume, release } = await (snapshot === undefined
     ? volumes.open(idOf(name))
@@ -90,12 +90,12 @@ export async function sumOf(cloud: MemoryCloud, name: string, snapshot?: string)
 }
 
 /** The checksum after undoing all reverts, which no revert may change, however it ends. */
-export async function undoneSum(cloud: MemoryCloud, { volume }: { readonly volume: string }) {
+export async function undoneSum(cloud: MachineCloud, { volume }: { readonly volume: string }) {
   const snapshots = await (await cloud.machine.volumes()).listSnapshots(idOf(volume));
   return await sumOf(cloud, volume, snapshots.find(isUndoPoint)?.id);
 }
 
-export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
+export function memoryVolumes(cloud: MachineCloud): CloudVolumes {
   const service = () => cloud.machine.volumes();
   return {
     create: async (name, { from, isEncrypted, retentionS } = {}) => {
@@ -147,7 +147,7 @@ export function memoryVolumes(cloud: MemoryCloud): CloudVolumes {
   };
 }
 
-export function memoryImages(cloud: MemoryCloud): CloudImages {
+export function memoryImages(cloud: MachineCloud): CloudImages {
   const store = () => imageStore(cloud.store, 'service');
   return {
     create: async (name, from) => {

@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import type { CloudVolumes, ListedVolume } from '../fixture/cloud.ts';
 import { Violation } from '../fixture/fixture.ts';
-import type { MemoryCloud } from './memory-cloud.ts';
+import type { MachineCloud } from './machine-cloud.ts';
 import { isOfVolume, readAll, settingsOf } from './memory-volumes.ts';
 import type { VolumeApi } from './volume-api.ts';
 
@@ -42,7 +42,7 @@ export async function deleteFailed(api: VolumeApi): Promise<void> {
 
 const isBackup = (name: string) => name.endsWith('-backup');
 
-export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudVolumes, 'create'> {
+export function recordedVolumes(cloud: MachineCloud, api: VolumeApi): Omit<CloudVolumes, 'create'> {
   const service = () => cloud.machine.volumes();
   const idOf = (name: string) => idByName(api, 'volumes', name);
   return {
@@ -87,7 +87,7 @@ export function recordedVolumes(cloud: MemoryCloud, api: VolumeApi): Omit<CloudV
   };
 }
 
-async function listRecorded(cloud: MemoryCloud, api: VolumeApi): Promise<ListedVolume[]> {
+async function listRecorded(cloud: MachineCloud, api: VolumeApi): Promise<ListedVolume[]> {
   const volumes = await cloud.machine.volumes();
   const listed: ListedVolume[] = [];
   const rows = await api.records.list({ projectId: api.project, withDisks: [] });
@@ -149,7 +149,7 @@ async function checkQuotas(api: VolumeApi, wanted: Readonly<Record<string, numbe
 }
 
 /** Restores it in the engine, by the record in its row. */
-async function readBackup(cloud: MemoryCloud, api: VolumeApi, name: string): Promise<Buffer> {
+async function readBackup(cloud: MachineCloud, api: VolumeApi, name: string): Promise<Buffer> {
   const text = cloud.machine.stores.sql?.value(
     `select record_json from volume_backup where id = '${await idByName(api, 'backups', name)}'`,
   );

@@ -29,7 +29,7 @@ import type { SourceParts } from '../../../server/control-plane/volumes/volume-s
 import type { Gateway } from '../../../server/interfaces/gateway.ts';
 import { gatewayCalls, type VolumeCalls } from '../../../server/interfaces/storage-calls.ts';
 import { apiClientOf } from './api-client.ts';
-import type { MemoryCloud } from './memory-cloud.ts';
+import type { MachineCloud } from './machine-cloud.ts';
 import type { MemorySql } from './memory-sql.ts';
 import { idOf, requestOf } from './memory-volumes.ts';
 
@@ -42,7 +42,7 @@ const migrations = [
 const pollMs = 1_000;
 const unused = () => Promise.reject(new Error('No operation of the sweep uses this'));
 
-export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
+export async function openVolumeApi(cloud: MachineCloud, sql: MemorySql) {
   const { machine, store } = cloud;
   const { stores } = machine;
   const { project } = sql;
@@ -135,7 +135,7 @@ export async function openVolumeApi(cloud: MemoryCloud, sql: MemorySql) {
 const findOwner = async () => undefined;
 
 /** Each call of the control plane can fail as a whole, as between the two processes. */
-async function gatewayOf({ machine }: MemoryCloud) {
+async function gatewayOf({ machine }: MachineCloud) {
   const nothing = async () => undefined;
   const gateway = gatewayCalls({
     volumes: await machine.volumes(),
