@@ -34,15 +34,16 @@ async function startCloud(sizeMib: number): Promise<TestCloud> {
   return cloud;
 }
 
-async function startPrometheus(members: readonly LoopbackMember[]) {
+async function startPrometheus(...members: [LoopbackMember, ...LoopbackMember[]]) {
   const [folder, port] = [daemonFolder(), await freePortBase()];
   const rules = readRules().map((rule) => ({ ...rule, for: '0s' }));
   fs.writeFileSync(`${folder}/rules`, JSON.stringify({ groups: [{ name: 'all', rules }] }));
   const targets = members.map((member) => new URL(member.url('admin')).host);
+  const authorization = { credentials_file: join(members[0].folder.root, 'secrets/metrics-token') };
   const config = {
     global: { scrape_interval: '5s', evaluation_interval: '2s' },
     rule_files: ['rules'],
-    scrape_configs: [{ job_name: 'cloud', static_configs: [{ targets }] }],
+    scrape_configs: [{ job_name: 'cloud', authorization, static_configs: [{ targets }] }],
   };
   fs.writeFileSync(`${folder}/config`, JSON.stringify(config));
   await startDaemon(port, [
@@ -93,7 +94,7 @@ test('a healthy cluster raises no alert, and a dead member is named', { timeout 
   const { token } = await a.call('member-invite');
   await b.join(token, '--name', 'second');
   await c.join(token, '--name', 'third');
-  const { query, fires } = await startPrometheus([a, b, c]);
+  const { query, fires } = await startPrometheus(a, b, c);
   await fires({}, 'sum(pileus_healthy) == 3');
   for (const { expr } of readPanelQueries()) await query(expr);
   const unjoined = [
@@ -129,7 +130,7 @@ test('a filling disk, a missed snapshot and an old backup are named', { timeout 
     return volumes[0];
   });
   await api.ok('PUT', `/volumes/${id}/snapshot-schedule`, { schedule: { keep: 'hourly=2' } });
-  const { query, fires } = await startPrometheus([machine]);
+  const { query, fires } = await startPrometheus(machine);
   await fires({}, 'pileus_healthy == 1 and on () pileus_backup_timestamp_seconds > 0');
   expect(await query('{node!=""} unless on (node) pileus_node_up')).toEqual([]);
 
