@@ -1,5 +1,5 @@
 /** Who may write a volume, across restarts of its gateway. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   createMetrics,
   type Failure,
@@ -295,6 +295,19 @@ test('a guest migrates live to a host that shares its export, and back', async (
     expect((await volumes().holding(volume)).fenced).toEqual([]);
     source = destination;
   }
+});
+
+test("a source that closes during its destination's first write may get the guest back", async () => {
+  const { connect, tables } = await hosts();
+  const [source, destination] = [await connect('a', hostA), await connect('a', hostB)];
+  await source.write();
+  const update = tables.update.bind(tables);
+  vi.spyOn(tables, 'update').mockImplementationOnce(async (...call) => {
+    await source.end('closed');
+    return await update(...call);
+  });
+  expect(await destination.send()).toBe('applied');
+  expect(await (await connect('a', hostA)).write()).toBe('applied');
 });
 
 test.each([

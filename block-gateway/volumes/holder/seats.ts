@@ -186,7 +186,8 @@ export class Seats {
     const how = await seat.howItEnded();
     const isWriting = (one: Seat) => one.isHeld && !one.isReplaced();
     // The source of a live migration has closed the volume, so the guest may return to that host.
-    if (how === 'closed' && seat.isHeld && seat.isFenced)
+    // The seat does not know of a fence that was stored after it left.
+    if (how === 'closed' && seat.isHeld && hostFenceOf(seat) !== undefined)
       await changeHolding(tables, volume, (present) => ({
         ...present,
         fenced: present.fenced.filter((one) => one !== hostFenceOf(seat)),
