@@ -1,5 +1,5 @@
 /** Reports the gaps in the logs of this machine's devices, to `status` and to the gateway. */
-import { type Clock, ifReachable, unlessLate } from '#common';
+import { type Clock, isFailure, unlessLate } from '#common';
 import { type DataFolder, entriesOf } from '#membership/folder/data-folder';
 import { listLogGaps, markLogGapSeen } from '#storage-node';
 
@@ -8,7 +8,12 @@ const listMsMax = 1_000;
 /** `status` reports a device that fails or hangs by itself. */
 async function gapsOf(folder: DataFolder, clock: Clock) {
   const ofDevice = async (device: string) => {
-    const listing = ifReachable(listLogGaps(folder.disk, folder.path('devices', device)));
+    const listing = listLogGaps(folder.disk, folder.path('devices', device)).catch(
+      (error: unknown) => {
+        if (!isFailure(error) || error.kind === 'bug') throw error;
+        return [];
+      },
+    );
     return ((await unlessLate(clock, listMsMax, listing)) ?? []).map((gap) => ({ ...gap, device }));
   };
   return (await Promise.all(entriesOf(folder.files, folder.path('devices')).map(ofDevice))).flat();
