@@ -61,7 +61,7 @@ export const words: Words = {
       'Bewahren Sie diese Wiederherstellungscodes auf. Jeder ersetzt einmal ein Einmalpasswort, und sie werden nicht wieder angezeigt.',
     saved: 'Gespeichert, neu anmelden',
     wrong:
-      'Das Passwort oder das Einmalpasswort ist falsch. Prüfen Sie beide, und versuchen Sie es erneut.',
+      'Das Passwort oder das Einmalpasswort ist falsch, oder der Code wurde schon verwendet. Versuchen Sie es mit dem nächsten Code erneut.',
     wrongPasscode:
       'Die Ziffern stimmen nicht. Prüfen Sie die Uhr Ihres Geräts, und versuchen Sie es erneut.',
   },

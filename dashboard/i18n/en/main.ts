@@ -56,7 +56,8 @@ export const words = {
     keepCodes:
       'Save these recovery codes. Each replaces a one-time password once, and they are not shown again.',
     saved: 'I saved them, log in again',
-    wrong: 'The password or the one-time password is incorrect. Check both and try again.',
+    wrong:
+      'The password or the one-time password is incorrect, or the code was already used. Try again with the next code.',
     wrongPasscode: 'The digits do not match. Check the clock of your device, and try again.',
   },
   log: {
