@@ -28,10 +28,11 @@ quietly() { "$@" >"$WORK/log" 2>&1 || { tail -n 20 "$WORK/log" >&2; die "$1 fail
 DEB=${PILEUS_DEB:-}
 [ -n "$DEB" ] || DEB=$(PILEUS_GUEST=$([ -n "$ENGINES" ] || echo no) "$HERE/../debian/build.sh" "$WORK")
 VERSION=$(dpkg-deb -f "$DEB" Version)
+packages_of() { dpkg-deb -f "$DEB" "$1" | sed 's/([^)]*)//g; s/ //g'; }
 # The last three are for the CSI driver.
-INCLUDE=adduser,ca-certificates,curl,tini,e2fsprogs,libnbd-bin,xfsprogs
+INCLUDE=$(packages_of Depends),ca-certificates,curl,tini,e2fsprogs,libnbd-bin,xfsprogs
 if [ -n "$ENGINES" ]; then
-  SUITE=bookworm INCLUDE=$INCLUDE,$(dpkg-deb -f "$DEB" Recommends | tr -d ' ')
+  SUITE=bookworm INCLUDE=$INCLUDE,$(packages_of Recommends)
   # Networks and servers need root.
   CONFIG=()
 else
