@@ -14,7 +14,7 @@ let debian: DebianRoot;
 
 beforeAll(async () => {
   const built = await builtPackage();
-  debian = await DebianRoot.make(join(scratch, 'root'));
+  debian = await DebianRoot.make(join(scratch, 'root'), ['libatomic1']);
   fs.copyFileSync(built, debian.path('tmp/pileus.deb'));
 });
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
@@ -23,7 +23,7 @@ afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 const asPileus = (...args: string[]) =>
   debian.runOk('runuser', '-u', 'pileus', '--', 'pileus', ...args);
 
-test('installs without other packages, serves objects and volumes, and is removed cleanly', async () => {
+test('needs only libatomic1, serves objects and volumes, and is removed cleanly', async () => {
   const before = await debian.runOk('find', '/usr', '/etc', '/lib/');
   await debian.runOk('dpkg', '--install', '/tmp/pileus.deb');
   expect(await debian.runOk('pileus', '--version')).toMatch(/^\d+\.\d+\.\d+ \([0-9a-f]{8}\)\n$/);
