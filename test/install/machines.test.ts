@@ -46,7 +46,7 @@ const typeLater = (line: string) =>
   type('first', `${printed('first machine, 10').split('\n')[0]}\n${line}`);
 
 async function boot(name: Name, at: number): Promise<void> {
-  const debian = await DebianRoot.make(join(scratch, name), ['systemd-sysv', 'dbus']);
+  const debian = await DebianRoot.make(join(scratch, name), ['systemd-sysv', 'dbus', 'libatomic1']);
   for (const disk of ['a', 'b']) fs.mkdirSync(debian.path('disks', disk), { recursive: true });
   // The systems have no network access.
   const manager = debian.path('etc/systemd/system.conf.d');

@@ -17,7 +17,7 @@ let debian: DebianRoot;
 let machine: BootedRoot;
 
 beforeAll(async () => {
-  debian = await DebianRoot.make(join(scratch, 'root'), ['systemd-sysv', 'dbus']);
+  debian = await DebianRoot.make(join(scratch, 'root'), ['systemd-sysv', 'dbus', 'libatomic1']);
   fs.copyFileSync(await builtPackage(), debian.path('root/pileus.deb'));
   machine = await BootedRoot.boot(debian, join(scratch, 'first'));
 });

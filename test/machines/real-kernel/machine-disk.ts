@@ -10,7 +10,7 @@ export const clientAddress = '192.0.2.1';
 
 const systemPackages = [
   ...['linux-image-cloud-amd64', 'zstd', 'systemd-sysv', 'dbus', 'udev', 'adduser', 'procps'],
-  ...['iptables', 'iputils-ping', 'openssh-server'],
+  ...['iptables', 'iputils-ping', 'openssh-server', 'libatomic1'],
 ];
 const serverPackages = [
   ...['qemu-system-x86', 'qemu-utils', 'e2fsprogs'],
