@@ -1,8 +1,9 @@
 /** A policy's rules as the compiler's input. */
 import { cidrOf } from '../addresses/ip.ts';
 import type { Model } from '../ovn/model.ts';
+import { dnsPort, dnsStandInPort } from '../ovn/naming.ts';
 import type { Filter } from './compile.ts';
-import type { FirewallPolicy } from './documents.ts';
+import type { FirewallPolicy, FirewallRule } from './documents.ts';
 import type { Range } from './ranges.ts';
 
 export type RuleModel = Pick<Model, 'firewall_rule' | 'firewall_group' | 'port'>;
@@ -26,9 +27,27 @@ export function filtersOf(model: RuleModel, policy: FirewallPolicy | undefined):
       protocol,
       source: addresses(rule.source_ip_address, rule.source_firewall_group_id),
       destination: addresses(rule.destination_ip_address, rule.destination_firewall_group_id),
-      sourcePort: portsOf(rule.source_port),
+      sourcePort: sourcePortsOf(rule),
       destinationPort: portsOf(rule.destination_port),
     };
+  });
+}
+
+/** UDP from port 53 may carry the stand-in port, so a rule matches both ports or neither. */
+export function sourcePortsOf(
+  rule: Pick<FirewallRule, 'protocol' | 'source_port'>,
+): Range[] | undefined {
+  const ranges = portsOf(rule.source_port);
+  if (rule.protocol !== 'udp') return ranges;
+  const [dns, standIn] = [BigInt(dnsPort), BigInt(dnsStandInPort)];
+  return ranges?.flatMap((range) => {
+    const has = (port: bigint): boolean => range.first <= port && port <= range.last;
+    if (has(dns) === has(standIn)) return [range];
+    if (has(dns)) return [{ first: standIn, last: standIn }, range];
+    return [
+      { first: range.first, last: standIn - 1n },
+      { first: standIn + 1n, last: range.last },
+    ].filter(({ first, last }) => first <= last);
   });
 }
 
