@@ -1,6 +1,7 @@
 /** The backend's interface to a local or remote host, and its local implementation. */
 
 import { type Logger, messageOf } from '#common';
+import { DnsGuard } from './flows/dns-guard.ts';
 import {
   type ExternalAddresses,
   ExternalTrafficCounter,
@@ -72,6 +73,7 @@ export class LocalHost implements ManagedHost {
   private readonly host: HostSwitch;
   private readonly metadata: MetadataEndpoints;
   private readonly guard: RouterGuard;
+  private readonly dnsGuard: DnsGuard;
   private readonly upkeep: SwitchUpkeep;
   private readonly outside: ExternalTrafficCounter;
   private readonly tunnelAddress: TunnelAddress;
@@ -94,6 +96,7 @@ export class LocalHost implements ManagedHost {
     this.host = new HostSwitch(parts);
     this.functions = new LocalFunctions({ host: this.host, log, install, kinds });
     this.guard = new RouterGuard(this.host);
+    this.dnsGuard = new DnsGuard(this.host);
     this.upkeep = new SwitchUpkeep(this.host);
     this.outside = new ExternalTrafficCounter(this.host);
     this.tunnelAddress = new TunnelAddress(this.host);
@@ -138,6 +141,7 @@ export class LocalHost implements ManagedHost {
     // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
     try {
+      await this.dnsGuard.check(isNew);
       await this.meshes?.check(isNew);
       await this.guard.check(isNew);
       if (isNew) await this.outside.renew();

@@ -1,15 +1,11 @@
 /** The DNS records of a network's ports, which OVN serves on each host. */
 import type { Network, Port } from '../model/documents.ts';
 import type { Desired } from './desired.ts';
-import { groupName } from './render-groups.ts';
 
 type Named = Pick<
   Port,
   'id' | 'project_id' | 'createdAtUs' | 'namedAtUs' | 'dns_name' | 'dns_domain' | 'fixed_ips'
 >;
-
-/** Higher than the priorities of security group ACLs. */
-const guardPriority = 1_500;
 
 export function renderNames(
   desired: Desired,
@@ -20,34 +16,7 @@ export function renderNames(
   const records = namesOf(network, ports, dnsDomain);
   if (Object.keys(records).length === 0) return [];
   const subject = { kind: 'network', id: network.id } as const;
-  renderDnsGuard(desired, network, ports);
   return [desired.add('DNS', `names ${network.id}`, { records: { map: records } }, subject)];
-}
-
-/**
- * On a switch with records, OVN releases before 2025 deliver every packet from UDP port 53 past
- * the receiver's ACLs. Those that cannot be answers are dropped where they enter the switch.
- */
-function renderDnsGuard(desired: Desired, { id }: Network, ports: readonly Port[]): void {
-  const subject = { kind: 'network', id } as const;
-  const group = groupName(`dns-${id}`);
-  const forged = { service: 'udp.dst < 1024', unasked: `inport == @${group} && ct.new` };
-  const acls = Object.entries(forged).map(([name, match]) => {
-    const columns = {
-      direction: 'from-lport',
-      priority: guardPriority,
-      match: `udp.src == 53 && ${match}`,
-      action: 'drop',
-    };
-    return desired.add('ACL', `dns ${id} ${name}`, columns, subject);
-  });
-  const members = ports.map((one) => `port ${one.id}`);
-  const columns = {
-    name: group,
-    ports: { refs: members.filter((key) => desired.rows.has(key)) },
-    acls: { refs: acls },
-  };
-  desired.add('Port_Group', `dns ${id}`, columns, subject);
 }
 
 /**

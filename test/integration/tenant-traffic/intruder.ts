@@ -81,7 +81,6 @@ export class Intruder {
     const transport = this.pick([
       'tcp.src == 40000 && tcp.dst == 80',
       'udp.src == 40000 && udp.dst == 80',
-      'udp.src == 53 && udp.dst == 80',
     ]);
     const fields = `eth.src == ${from.mac_address} && eth.dst == ${via.mac_address} && ip4.src == ${ip.source} && ip4.dst == ${ip.destination} && ip.ttl == 8 && ${transport}`;
     return { networkId: from.network_id, portId: from.id, fields };

@@ -1,0 +1,90 @@
+/**
+ * Makes UDP from port 53 obey the receiver's ACLs. On a switch with DNS records, OVN from before
+ * January 2025 admits it by a flow above every ACL (CVE-2025-0650). Where the integration bridge
+ * has that flow, the guard's flows lead around it:
+ *
+ *  1. before the ACLs, the packet is marked and gets `dnsStandInPort` as its source port;
+ *  2. the ACLs decide, and OVN's flow no longer matches;
+ *  3. in the next table, a marked packet gets port 53 back.
+ */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { dnsPort, dnsStandInPort } from '../../ovn/naming.ts';
+import { run } from '../commands.ts';
+import type { HostSwitch } from '../switch.ts';
+
+const cookie = '0x70696d';
+const bypassPriority = 34_000;
+/** OVN keeps its flags in `reg10`. It sets this one on its own answers, which keep their bypass. */
+const loopback = 'reg10[0]';
+/** No OVN with the flaw uses this flag. */
+const mark = 'reg10[27]';
+/** There is one check per second. */
+const checksAfterStart = 10;
+const checksBetween = 10;
+
+export class DnsGuard {
+  private readonly host: HostSwitch;
+  private checks = 0;
+  private unsettled = 0;
+  /** Until the bridge has OVN's flow, flawed or not, every check looks for it. */
+  private hasBypass = false;
+
+  constructor(host: HostSwitch) {
+    this.host = host;
+  }
+
+  /** ovn-controller clears the bridge some time after it starts. */
+  async check(started: boolean): Promise<void> {
+    if (started) this.unsettled = checksAfterStart;
+    this.checks++;
+    const due = !this.hasBypass || this.unsettled > 0 || this.checks % checksBetween === 0;
+    if (this.unsettled > 0) this.unsettled--;
+    if (due) await this.apply();
+  }
+
+  private async apply(): Promise<void> {
+    const { folder } = this.host.options;
+    const bridge = `unix:${join(folder, `${this.host.names.integration}.mgmt`)}`;
+    const dump = await dumpFlows(bridge);
+    const changes = planDnsGuard(dump);
+    if (changes.length > 0) {
+      const file = join(folder, 'dns-guard.flows');
+      fs.writeFileSync(file, `${changes.join('\n')}\n`);
+      // A bundle is atomic, so no packet leaves with the stand-in port.
+      await run('ovs-ofctl', ['-O', 'OpenFlow14', '--bundle', 'add-flows', bridge, file]);
+    }
+    this.hasBypass = dump.includes(`priority=${bypassPriority},`);
+  }
+}
+
+/** Only OVN's flow and the guard's: those of firewalls could exceed the output limit. */
+function dumpFlows(bridge: string): Promise<string> {
+  // The timeout of `run` would end only the shell.
+  const options = '-O OpenFlow14 --timeout=15 --no-names --no-stats';
+  const dump = `ovs-ofctl ${options} dump-flows "$0" udp,tp_src=${dnsPort}`;
+  const select = `sed -En '/priority=(${bypassPriority}|${bypassPriority + 1}),/p'`;
+  return run('bash', ['-o', 'pipefail', '-c', `${dump} | ${select}`, bridge]);
+}
+
+/** The changes for `ovs-ofctl add-flows`. The number of the ACL table depends on OVN's version. */
+export function planDnsGuard(dump: string): string[] {
+  const tablesOf = (pattern: string): number[] => {
+    const flows = dump.matchAll(new RegExp(`table=(\\d+), priority=${pattern}`, 'g'));
+    return [...new Set(flows.map(([, table]) => Number(table)))].sort((a, b) => a - b);
+  };
+  // A corrected OVN also matches a flag here.
+  const flawed = tablesOf(`${bypassPriority},udp,metadata=\\w+,tp_src=${dnsPort} `);
+  const guarded = tablesOf(`${bypassPriority + 1},`);
+  if (flawed.join() === guarded.join()) return [];
+  return [`delete cookie=${cookie}/-1`, ...flawed.flatMap(flowsAround)];
+}
+
+function flowsAround(table: number): string[] {
+  return ['udp', 'udp6'].flatMap((udp) => [
+    `add cookie=${cookie},table=${table},priority=${bypassPriority + 1},${udp},tp_src=${dnsPort},${loopback}=0,` +
+      `actions=load:1->${mark},set_field:${dnsStandInPort}->udp_src,resubmit(,${table})`,
+    `add cookie=${cookie},table=${table + 1},priority=65535,${udp},tp_src=${dnsStandInPort},${mark}=1,` +
+      `actions=load:0->${mark},set_field:${dnsPort}->udp_src,resubmit(,${table + 1})`,
+  ]);
+}
