@@ -1,11 +1,11 @@
 /** Object listings: a page of a container's rows. */
 
 import { visitInLongLoop } from '#common';
-import type { ListEntry } from '#quorum';
-import { skipCollapsed } from './accounts/accounts.ts';
+import type { ListEntry, ListRequest } from '#quorum';
 import type { Container, ListObjects, ObjectListEntry } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
 import type { Page } from './fields.ts';
+import { listDecoded } from './rows/list-decoded.ts';
 import { decodeSummary, holdsObject } from './rows/object-row.ts';
 import { objectTable } from './rows/tables.ts';
 
@@ -23,24 +23,26 @@ export function listObjects(
   return context.listings.run(key, () => readPage(context, container, request));
 }
 
-async function readPage(
+function readPage(
   context: ObjectContext,
   container: Container,
   request: ListObjects,
 ): Promise<Page<ObjectListEntry>> {
-  const page = await context.tables.list({
+  const range: ListRequest = {
     table: objectTable,
     partition: container.id,
-    ...skipCollapsed(request),
+    ...request,
     skip: (row) => {
       if (holdsObject(row)) return false;
       context.unfinished.add({ container, name: row.sort });
       return true;
     },
+  };
+  return listDecoded(context.tables, range, async (listed) => {
+    const entries: ObjectListEntry[] = [];
+    await visitInLongLoop(context.clock, listed, (some) => {
+      for (const entry of some) entries.push(toEntry(entry));
+    });
+    return entries;
   });
-  const entries: ObjectListEntry[] = [];
-  await visitInLongLoop(context.clock, page.entries, (some) => {
-    for (const entry of some) entries.push(toEntry(entry));
-  });
-  return { entries, more: page.more };
 }

@@ -184,6 +184,8 @@ export interface ListRequest {
   readonly skippedMax?: number;
   /** Devices return their tombstones, so that `skippedMax` bounds their work too. */
   readonly isDense?: boolean;
+  /** The page may end early, after any entry, once its rows have this much metadata. */
+  readonly bytesMax?: number;
   readonly spread?: ListedShards;
   readonly fence?: Fence | undefined;
 }
@@ -213,7 +215,7 @@ export type ListEntry =
 
 export interface ListPage {
   readonly entries: readonly ListEntry[];
-  /** True when at least one more entry follows, or the page ended at `skippedMax`. */
+  /** True when at least one more entry follows, or the page ended early. */
   readonly more: boolean;
   /** The last sort key read, if the page ended at `skippedMax`. Such a page may have no entries. */
   readonly stoppedAfter?: string;

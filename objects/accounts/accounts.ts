@@ -1,6 +1,5 @@
 /** Accounts: an optional metadata row, and container rows under one partition key. */
 
-import { afterPrefix } from '#common';
 import type { ListEntry, RowValue, StoredRow } from '#quorum';
 import type { CacheReadStart } from '../containers/container-cache.ts';
 import { countedOf } from '../containers/counted-container.ts';
@@ -8,13 +7,9 @@ import type { ObjectContext } from '../context.ts';
 import { noFields } from '../fields.ts';
 import { decodeContainer, decodeContainerEntry } from '../rows/container-row.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
+import { listDecoded } from '../rows/list-decoded.ts';
 import { accountRef, containerTable } from '../rows/tables.ts';
-import type {
-  Account,
-  AccountService,
-  ContainerListEntry,
-  ListContainers,
-} from './account-service.ts';
+import type { Account, AccountService, ContainerListEntry } from './account-service.ts';
 import { countAccount } from './count-account.ts';
 import { RecentAccounts } from './recent-accounts.ts';
 import type { RecentUsage } from './recent-usage.ts';
@@ -54,19 +49,16 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
     recentUsage: (account, container) =>
       recentUsage.of(account, container ? [countedOf(container)] : []),
     countContainers: async (account) => (await context.tables.totals(containerTable, account)).rows,
-    listContainers: async (account, request) => {
+    listContainers: (account, request) => {
       const { usage = false, ...rest } = request;
       const readStart = context.cache.beginRead();
-      const page = await context.tables.list({
-        table: containerTable,
-        partition: account,
-        ...skipCollapsed(rest),
+      const range = { table: containerTable, partition: account, ...rest };
+      return listDecoded(context.tables, range, async (entries) => {
+        if (!usage) return entries.map(toEntry);
+        return await mapBounded(entries, context.settings.usageInFlightMax, (entry) =>
+          entryWithUsage(context, { account, readStart }, entry),
+        );
       });
-      if (!usage) return { entries: page.entries.map(toEntry), more: page.more };
-      const entries = await mapBounded(page.entries, context.settings.usageInFlightMax, (entry) =>
-        entryWithUsage(context, { account, readStart }, entry),
-      );
-      return { entries, more: page.more };
     },
   };
 }
@@ -110,21 +102,4 @@ async function mapBounded<T, R>(
   for (let at = 0; at < items.length; at += inFlightMax)
     results.push(...(await Promise.all(items.slice(at, at + inFlightMax).map(work))));
   return results;
-}
-
-type Range = Pick<ListContainers, 'prefix' | 'delimiter' | 'marker' | 'reverse'>;
-
-/** Skips all names under a marker such as `photos/`, or that prefix would be listed again. */
-export function skipCollapsed<R extends Range>(
-  request: R,
-): R | (Omit<R, 'marker'> & { from: string }) {
-  const { prefix = '', delimiter, marker, reverse } = request;
-  if (!delimiter || marker === undefined || reverse === true || !marker.startsWith(prefix))
-    return request;
-  const cut = marker.indexOf(delimiter, prefix.length);
-  if (cut < 0 || cut + delimiter.length !== marker.length) return request;
-  const from = afterPrefix(marker);
-  if (from === undefined) return request;
-  const { marker: _, ...rest } = request;
-  return { ...rest, from };
 }

@@ -16,6 +16,7 @@ import type {
 import type { ObjectContext } from '../context.ts';
 import type { Page } from '../fields.ts';
 import { hasImport } from '../import/import-service.ts';
+import { listedBytesMax } from '../rows/list-decoded.ts';
 import { decodeRowVersion, decodeSummary } from '../rows/object-row.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { isOrder, publicVersionId } from '../rows/version-block.ts';
@@ -189,6 +190,7 @@ async function* rowsOf(
       ...(delimiter ? { delimiter } : {}),
       ...(from === undefined ? {} : { from }),
       ...bounds,
+      bytesMax: listedBytesMax,
       skip: (row) => {
         if (table === objectTable || decodeRowVersion(row)?.kind !== 'none') return false;
         context.unfinished.add({ container, name: nameOf(row) });

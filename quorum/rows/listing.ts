@@ -28,7 +28,7 @@ export async function listRows(
   request: ListRequest,
 ): Promise<ListPage> {
   const walk = new ListingWalk(request);
-  const { skippedMax = Number.POSITIVE_INFINITY } = request;
+  const { skippedMax = Number.POSITIVE_INFINITY, bytesMax = Number.POSITIVE_INFINITY } = request;
   let rowsMax = scanRowsMax;
   let omitted = 0;
   let skippedAtSeek = 0;
@@ -49,6 +49,8 @@ export async function listRows(
     rowsMax = end === 'row' || isGrouped ? rowsMax * 2 : groupedRowsMin;
     omitted += page.omitted ?? 0;
     if (walk.full || walk.ended || (!page.more && end !== 'cut')) return walk.page();
+    // A page that has all its entries goes on, to learn whether more follow.
+    if (walk.bytes >= bytesMax && walk.missing > 1) return { ...walk.page(), more: true };
     const last = page.rows.at(-1);
     if (end !== 'row') skippedAtSeek = walk.skipped;
     else if (walk.skipped + omitted >= skippedMax && last !== undefined)
@@ -59,6 +61,8 @@ export async function listRows(
 class ListingWalk {
   ended = false;
   skipped = 0;
+  /** The metadata of the listed rows. */
+  bytes = 0;
   /** False once the first row of a common prefix was one that the request skips. */
   devicesSeek = true;
   /** 0 after a disputed page, since the next pages would be scanned as often. */
@@ -140,9 +144,13 @@ class ListingWalk {
       return undefined;
     }
     const group = this.groupOf(row.sort);
-    if (group === undefined) this.entries.push({ row });
+    if (group === undefined) {
+      this.entries.push({ row });
+      this.bytes += row.meta.length;
+      return undefined;
+    }
     // The marker may be the common prefix that ended the previous page.
-    else if (group !== this.request.marker) this.entries.push({ prefix: group });
+    if (group !== this.request.marker) this.entries.push({ prefix: group });
     return group;
   }
 
