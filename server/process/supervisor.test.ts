@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { flagsFor } from './supervisor.ts';
 
 /** Runs `script` as the data plane, with a `sleep` that only counts the seconds. */
 function supervise(script: string) {
@@ -45,4 +46,14 @@ test('later starts are repeated with growing pauses until the data folder is gon
     case $PILEUS_RESTARTS in 0) kill -USR1 $PILEUS_SUPERVISOR ;; 8) rm pileus.json ;; esac
     exit 3`;
   expect(supervise(script)).toEqual({ status: 3, pauses: [0, 0, 1, 3, 7, 15, 15, 15, 15, 0] });
+});
+
+test.each([
+  [256, 2],
+  [512, 2],
+  [768, 2],
+  [960, 32],
+  [16_384, 32],
+])('with %i MiB of memory, the young generation has up to %i MiB', (memoryMib, youngMib) => {
+  expect(flagsFor('storage', memoryMib * 2 ** 20)).toContain(`--max-semi-space-size=${youngMib}`);
 });

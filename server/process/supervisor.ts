@@ -2,7 +2,7 @@
 
 import { availableParallelism, constants } from 'node:os';
 import { join } from 'node:path';
-import { findMemoryLimit } from '#common/memory/memory-limit';
+import { usableMemoryBytes } from '#common/memory/memory-limit';
 import type { ServiceSet } from '#membership/endpoints';
 
 export interface Supervisor {
@@ -48,14 +48,16 @@ if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');
 /** By default V8 lets a heap grow to four times its live size: over 1 GiB with large templates. */
 export const controlPlaneFlags = isKnownV8 ? ['--heap-growing-percent=50'] : [];
 
-/** Below this memory limit, the garbage that the usual flags allow would get the cloud killed. */
-const tightBytes = 512 * 1024 ** 2;
+/**
+ * The usual flags let V8 keep over 200 MiB of garbage, whatever the limit. With less memory than
+ * this, the budget leaves no room for that. A machine with 1 GiB reports a little more.
+ */
+const tightBytes = 896 * 1024 ** 2;
 const tightFlags = ['--max-semi-space-size=2', '--heap-growing-percent=20'];
 
 /** Idle work slowly fills the young generation, so a storage-only cloud lets V8 shrink it. */
-function flagsFor(only: ServiceSet): string[] {
-  if ((findMemoryLimit() ?? tightBytes) < tightBytes)
-    return isKnownV8 ? tightFlags : tightFlags.slice(0, 1);
+export function flagsFor(only: ServiceSet, memoryBytes = usableMemoryBytes()): string[] {
+  if (memoryBytes < tightBytes) return isKnownV8 ? tightFlags : tightFlags.slice(0, 1);
   return dataPlaneFlags.filter(
     (flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'),
   );
