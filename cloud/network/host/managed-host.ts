@@ -180,6 +180,7 @@ export class LocalHost implements ManagedHost {
     outside,
   }: DesiredHostState): Promise<void> {
     this.peers = peers;
+    this.dnsGuard.hasGuests = places.length > 0;
     await this.guard.ensure(guarded);
     const reachable = this.host.uplink === undefined ? [] : peers;
     const stamp = JSON.stringify([overlays, reachable]);

@@ -27,8 +27,9 @@ export class DnsGuard {
   private readonly host: HostSwitch;
   private checks = 0;
   private unsettled = 0;
-  /** Until the bridge has OVN's flow, flawed or not, every check looks for it. */
+  /** Until the bridge has OVN's flow, flawed or not, every check of a host with guests looks for it. */
   private hasBypass = false;
+  hasGuests = false;
 
   constructor(host: HostSwitch) {
     this.host = host;
@@ -38,7 +39,8 @@ export class DnsGuard {
   async check(started: boolean): Promise<void> {
     if (started) this.unsettled = checksAfterStart;
     this.checks++;
-    const due = !this.hasBypass || this.unsettled > 0 || this.checks % checksBetween === 0;
+    const isAwaited = this.hasGuests && !this.hasBypass;
+    const due = isAwaited || this.unsettled > 0 || this.checks % checksBetween === 0;
     if (this.unsettled > 0) this.unsettled--;
     if (due) await this.apply();
   }
