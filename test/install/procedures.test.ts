@@ -120,6 +120,7 @@ test('restores a backup on a new machine with the old disks', async () => {
   await type('backup.md', 'restore /mnt/usb', 'pass phrase\n');
   expect(await type('backup.md', 'status --data /srv/pileus')).toContain('\nhealthy');
   await type('backup.md', 'review list --data');
+  await runOk(launcher, ['backup', 'take-over', '--data', folder]);
   await expectData(folder);
 });
 
