@@ -49,7 +49,7 @@ async function boot(name: Name, at: number): Promise<void> {
   const debian = await DebianRoot.make(join(scratch, name), ['systemd-sysv', 'dbus', 'libatomic1']);
   for (const disk of ['a', 'b']) fs.mkdirSync(debian.path('disks', disk), { recursive: true });
   // The systems have no network access.
-  fs.copyFileSync(process.execPath, debian.path('usr/local/bin/node'));
+  fs.copyFileSync(process.execPath, debian.path('usr/bin/node'));
   const manager = debian.path('etc/systemd/system.conf.d');
   fs.mkdirSync(manager, { recursive: true });
   fs.writeFileSync(join(manager, 'no.conf'), '[Manager]\nDefaultEnvironment=PILEUS_INSTALLS=no\n');
