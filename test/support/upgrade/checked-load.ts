@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { S3 } from '@aws-sdk/client-s3';
 import { expect } from 'vitest';
 import { systemCodeOf } from '#common';
+import { noise } from '#common/testing/noise';
 import { until } from '#common/testing/until';
 import type { TestMachine } from '../machines/test-machine.ts';
 
@@ -15,7 +16,7 @@ interface Stored {
   readonly VersionId?: string | undefined;
 }
 
-const bodyOf = (n: number) => Buffer.alloc(n % 2 === 0 ? 200_000 : 3_000, `${n} `);
+const bodyOf = (n: number) => noise(n % 2 === 0 ? 200_000 : 3_000, `${n}`);
 const blockOf = (n: number) => `-P ${1 + (n % 255)} ${4096 * n} 4k`;
 
 /** Which device has which mark. Data fragments hold an object's bytes as they are. */
@@ -94,7 +95,7 @@ export class CheckedLoad {
   /** Stores coded objects with a mark for `findMarks` in every 10 kB, and returns their number. */
   async storeMarked(series: string): Promise<number> {
     for (let n = 0; n < 16; n++) {
-      const Body = Buffer.alloc(200_000);
+      const Body = noise(200_000, `${series}-${n}`);
       for (let at = 0; at < Body.length; at += 10_000) Body.write(`${series}-${n}-${at}.`, at);
       await this.s3.putObject({ Bucket: 'coded', Key: `${series}-${n}`, Body });
     }
