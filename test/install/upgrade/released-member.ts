@@ -57,8 +57,7 @@ export class ReleasedMember extends LoopbackMember {
 
   /** Creates a member of the project `team`, and returns its S3 keys. */
   async createUser(name: string): Promise<S3Keys> {
-    const named = this.runsRelease ? ['--name', name] : [name];
-    const user = [...named, '--project', 'team', '--password', 'a long password', '--s3'];
+    const user = [name, '--project', 'team', '--password', 'a long password', '--s3'];
     return (await this.json<{ s3: S3Keys }>('user', 'create', ...user)).s3;
   }
 
