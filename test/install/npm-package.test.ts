@@ -4,6 +4,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { version } from '#membership/version';
 import {
   type CloudInfo,
   freePortBase,
@@ -114,4 +115,6 @@ test('an ordinary user installs and uses it from a git URL', async () => {
   const person = new Person('ordinary', ordinary);
   await person.ok('npm', 'install', '--global', '--prefix', person.prefix, `git+file://${sources}`);
   await usesIt(person);
+  // Such an installation does not know its commit.
+  expect(await person.ok(join(person.prefix, 'bin/pileus'), '--version')).toBe(`${version}\n`);
 });

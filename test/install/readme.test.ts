@@ -1,6 +1,6 @@
 /**
- * Runs the README and the production checklist as printed, after each way of installing. The system
- * is an overlay of this one, so their paths, ports and addresses need no change.
+ * Runs the README and the production checklist as printed, from a clone and from each package. The
+ * system is an overlay of this one, so their paths, ports and addresses need no change.
  */
 // @covers README.md docs/operator/production.md
 // @needs root guest networks awscli jq libnbd-bin python3-openstackclient openssh-client openssl git
@@ -25,34 +25,25 @@ interface Way {
   readonly adapt: (script: string) => string;
   /** The folder in which the program looks for the guest image. */
   readonly guestFolder: string;
-  readonly knowsCommit: boolean;
 }
 
 const onPath = (script: string) => script.replaceAll('./pileus', 'pileus');
-const byNpm = { adapt: onPath, guestFolder: '/root/.cache/pileus/guest-image' };
 
 const ways: Readonly<Record<string, Way>> = {
   'a clone': {
     install: async () => `git clone -q file://${sources} .`,
     adapt: (script) => script,
     guestFolder: 'tools/guest-image/.cache',
-    knowsCommit: true,
   },
   'the tarball': {
-    ...byNpm,
     install: async () => `npm install -g "$(${sources}/tools/release/tarball.sh)"`,
-    knowsCommit: true,
-  },
-  'a git URL': {
-    ...byNpm,
-    install: async () => `npm install -g git+file://${sources}`,
-    knowsCommit: false,
+    adapt: onPath,
+    guestFolder: '/root/.cache/pileus/guest-image',
   },
   'the Debian package': {
     install: async () => `dpkg --install ${await builtPackage()}`,
     adapt: (script) => onPath(script).replace('data/openrc', '/var/lib/pileus/openrc'),
     guestFolder: '/usr/lib/pileus/tools/guest-image/.cache',
-    knowsCommit: true,
   },
 };
 
@@ -71,7 +62,7 @@ const clientInstalls = /^apt-get .*\n/gm;
 
 test.each(Object.entries(ways))(
   'from %s',
-  async (_, { install, adapt, guestFolder, knowsCommit }) => {
+  async (_, { install, adapt, guestFolder }) => {
     // The guest image is copied, because building it needs the network.
     const online = `${await install()}
       ./pileus --version
@@ -98,8 +89,7 @@ test.each(Object.entries(ways))(
     const command = [...namespaces, 'bash', '-ec', ...scripts.map(adapt)];
     const { code, stdout, stderr } = await run('unshare', command, { env, timeoutMs: 1_500_000 });
     expect(code, `${stdout.slice(-2_000)}\n${stderr.slice(-3_000)}`).toBe(0);
-    const commit = knowsCommit ? ' \\([0-9a-f]{8}\\)' : '';
-    expect(stdout).toMatch(new RegExp(`^${version}${commit}$`, 'm'));
+    expect(stdout).toMatch(new RegExp(`^${version} \\([0-9a-f]{8}\\)$`, 'm'));
     for (const text of [greeting, 'export-size: 1073741824', 'guest 42', '/disks/c'])
       expect(stdout).toContain(text);
   },
