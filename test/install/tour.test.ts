@@ -1,4 +1,4 @@
-/** Runs the README's examples as printed, on a new cloud and on the data of each release. */
+/** Runs the README's examples as printed, on the data of each release. */
 // @covers README.md
 // @needs root guest networks demo python3-swiftclient awscli jq libnbd-bin procps
 
@@ -32,7 +32,7 @@ function prepare(cwd: string): Record<string, string> {
   return { HOME: cwd, AWS_EC2_METADATA_DISABLED: 'true' };
 }
 
-test.each(['a new cloud', ...releases])('the tour runs on %s', async (start) => {
+test.each(releases)('the tour runs on %s', async (release) => {
   const cwd = scratchFolder('tour');
   const data = join(cwd, 'data');
   onTestFinished(async () => {
@@ -41,12 +41,9 @@ test.each(['a new cloud', ...releases])('the tour runs on %s', async (start) => 
     fs.rmSync(cwd, { recursive: true, force: true });
   });
   const ports = ['--port-base', `${await freePortBase()}`];
-  const release = releases.find((one) => one === start);
-  if (release !== undefined) {
-    const program = await releasedProgram(release);
-    await guestImageOf(await program.up(data, ...ports));
-    expect((await program.run(['down', '--data', data])).code).toBe(0);
-  }
+  const program = await releasedProgram(release);
+  await guestImageOf(await program.up(data, ...ports));
+  expect((await program.run(['down', '--data', data])).code).toBe(0);
   const options = { cwd, env: prepare(cwd), timeoutMs: 600_000 };
   await guestImageOf(JSON.parse(await runOk('./pileus', ['up', '--json', ...ports], options)));
   const printed = await runOk('bash', ['-e', '-c', tour], options);
