@@ -123,6 +123,12 @@ describe('VPN', { timeout: 180_000 }, () => {
       await expectRecovery({ version: 1 });
     });
 
+    test('the default policies carry traffic both ways, and only for the chosen subnet', async () => {
+      await until(async () => expect(await queryServer(office.guest)).toBe(`hello ${lan}`), soon);
+      await expectDownload(office, server);
+      expect(await other.guest.reaches(lan)).toBe(false);
+    });
+
     test('a killed daemon reconnects, and a restart of the cloud leaves it alone', async () => {
       killDaemon('ipsec', 'charon');
       await untilReached();
