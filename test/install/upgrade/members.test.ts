@@ -14,6 +14,7 @@ import { say } from '../../machines/failover/cluster-state.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 import {
   expectUpgraded,
+  installClones,
   patience,
   printedCommand,
   shell,
@@ -23,7 +24,9 @@ import {
 import { previousRelease } from './released.ts';
 
 test('the upgrade finishes although the command is killed and repeated at each step', async () => {
-  const { machines, load } = await startPreviousCluster();
+  const { machines, load } = await startPreviousCluster((all) =>
+    installClones(all, ['m1', 'm2', 'm2']),
+  );
   const m1 = machines.get('m1');
   const words = [...m1.enter, m1.program, ...printedCommand('A git clone'), '--data', m1.data];
   const position = async () => {
@@ -51,7 +54,9 @@ test('the upgrade finishes although the command is killed and repeated at each s
 });
 
 test('with a member off, the others are upgraded, and it follows when it has returned', async () => {
-  const { machines, load } = await startPreviousCluster();
+  const { machines, load } = await startPreviousCluster((all) =>
+    installClones(all, ['m1', 'm1', 'm3']),
+  );
   const [m2, m3] = [machines.get('m2'), machines.get('m3')];
   const upgrade = printedCommand('A git clone');
   // One of three members cannot serve alone.

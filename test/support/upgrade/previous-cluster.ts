@@ -41,7 +41,7 @@ export function shell(machines: TestMachines, script: string, env = {}): Promise
 /** Bundling takes most of a test's time, so machines may share a clone. */
 export async function installClones(
   machines: TestMachines,
-  clones = ['m1', 'm2', 'm3'],
+  clones: readonly string[],
 ): Promise<void> {
   await shell(machines, makeOrigin);
   await shell(machines, cacheNode, proxyVariables);
@@ -51,9 +51,7 @@ export async function installClones(
 }
 
 /** For one test, at whose end it is removed. */
-export async function startPreviousCluster(
-  install: (machines: TestMachines) => Promise<void> = installClones,
-) {
+export async function startPreviousCluster(install: (machines: TestMachines) => Promise<void>) {
   const machines = await TestMachines.start('upgrade');
   let load: CheckedLoad | undefined;
   let logs = '';
