@@ -1,10 +1,11 @@
 /** Three members of the previous release are upgraded under load, in the less usual ways. */
 // @covers membership/maintenance/upgrade
-// @needs root git namespaces procps address images
+// @needs root git guest namespaces procps address images
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
+import * as fs from 'node:fs';
+import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -21,6 +22,7 @@ import {
   startPreviousCluster,
   versionsAt,
 } from '../../support/upgrade/previous-cluster.ts';
+import { builtPackage } from '../built-package.ts';
 import { previousRelease } from './released.ts';
 
 test('the upgrade finishes although the command is killed and repeated at each step', async () => {
@@ -75,10 +77,12 @@ test('with a member off, the others are upgraded, and it follows when it has ret
 
 /** Each machine gets system folders of its own, which begin as those of this one. */
 async function installPackages(machines: TestMachines): Promise<void> {
+  const built = await builtPackage();
+  fs.copyFileSync(built, join(machines.folder, basename(built)));
   await shell(
     machines,
     `mkdir old; git -C "$ROOT" archive ${previousRelease} | tar x -C old
-    old/tools/debian/build.sh previous & "$ROOT/tools/debian/build.sh" .; wait $!`,
+    old/tools/debian/build.sh previous`,
     { PILEUS_GUEST: 'no' },
   );
   for (const machine of machines.all) {
