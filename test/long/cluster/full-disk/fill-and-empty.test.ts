@@ -12,9 +12,12 @@ import { fillRounds } from '../../../cluster/full-disk/fill-rounds.ts';
 const numbersOf = (list: string) => list.split(',').map(Number);
 
 const rounds = Number(process.env.PILEUS_FILL_ROUNDS ?? casesOf({ usual: 2, all: 20 }));
-const cases = numbersOf(process.env.PILEUS_FILL_GIB ?? '1,8').flatMap((gib) =>
-  numbersOf(process.env.PILEUS_FILL_WORKERS ?? '1,7').map((workers) => ({ gib, workers })),
+const { PILEUS_FILL_GIB: sizes, PILEUS_FILL_WORKERS: counts } = process.env;
+const allCases = numbersOf(sizes ?? '1,8').flatMap((gib) =>
+  numbersOf(counts ?? '7,1').map((workers) => ({ gib, workers })),
 );
+/** The first three have each size and each number of workers. */
+const cases = (sizes ?? counts) ? allCases : allCases.slice(0, casesOf({ usual: 3, all: 4 }));
 
 test.for(cases)(
   'every deletion and restart succeeds on $gib GiB with $workers workers',
