@@ -9,13 +9,14 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { checkDatabase } from '../../cluster/database/check-database.ts';
 import { DatabaseFiles, DatabaseGuest } from '../../cluster/database/database-guest.ts';
 import { scratchFolder, type TestCloud } from '../../support/cloud.ts';
 import { startSimulated } from '../../support/light-clouds.ts';
 import { S3Client } from '../../support/s3-client.ts';
 
-const kills = Number(process.env.PILEUS_CONTROL_KILLS ?? 30);
+const kills = Number(process.env.PILEUS_CONTROL_KILLS ?? casesOf({ usual: 10, all: 30 }));
 
 let folder: string;
 let cloud: TestCloud;
