@@ -1,6 +1,7 @@
 /**
  * What a backup costs after 1 % of the objects has changed, beside restic with the same files and
- * the same MinIO. `PILEUS_TEST_OBJECTS` sets their number. It needs `micromamba`.
+ * the same MinIO. It measures a tenth of `PILEUS_TEST_OBJECTS`, and with `--thorough` also all of
+ * them. It needs `micromamba`.
  */
 // @covers replicator/backup
 // @alone
@@ -10,6 +11,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { inParallel, systemRandom } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { rootKeys } from '../support/minio-server.ts';
 import { startOffsite } from '../support/offsite.ts';
@@ -71,10 +73,11 @@ test('it sends at most three times the change', { timeout: timeoutMs }, async ()
   await runOk('restic', ['init'], options);
   await client.send({ method: 'PUT', path: '/files' });
   const all = Array.from({ length: count }, (_, number) => number);
-  for (const [from, to] of [
+  const ranges = [
     [0, count / 10],
     [count / 10, count],
-  ] as const) {
+  ] as const;
+  for (const [from, to] of ranges.slice(0, casesOf({ usual: 1, all: 2 }))) {
     await write(all.slice(from, to));
     await measure(`${to - from} new objects`, 'protect', 's3://offsite/pileus');
     const changed = all.filter((number) => number < to && number % 100 === 0);
