@@ -27,7 +27,7 @@ export class DnsGuard {
   private readonly host: HostSwitch;
   private checks = 0;
   private unsettled = 0;
-  /** Until the bridge has OVN's flow, flawed or not, every check of a host with guests looks for it. */
+  /** Until the bridge has OVN's flow, flawed or not, a host with guests always looks for it. */
   private hasBypass = false;
   hasGuests = false;
 
