@@ -4,6 +4,7 @@
  * `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects some.
  */
 // @covers failover compute-hooks/availability
+// @alone
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

@@ -1,5 +1,6 @@
 /** Real guests on three machines: migration, evacuation, and outages that must not evacuate. */
 // @covers compute-hooks/availability
+// @alone
 // @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps curl
 
 import { type ChildProcess, spawn } from 'node:child_process';

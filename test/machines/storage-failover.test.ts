@@ -1,5 +1,6 @@
 /** Three storage members survive the loss of any one, without an operator. */
 // @covers failover/election failover/ring-log
+// @alone
 // @needs root namespaces procps address images e2fsprogs libnbd-bin nftables
 
 import { setTimeout as sleep } from 'node:timers/promises';

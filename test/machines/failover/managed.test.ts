@@ -1,5 +1,6 @@
 /** Automatic failover with PostgreSQL, Patroni and etcd. Prints each pause of the API. */
 // @covers failover/managed failover/database
+// @alone
 // @needs root namespaces procps failover nftables curl
 
 import * as fs from 'node:fs';

@@ -1,5 +1,6 @@
 /** Maintenance, a rolling upgrade and automatic drain on four storage members under load. */
 // @covers membership/maintenance
+// @alone
 // @needs root namespaces procps address images
 
 import * as fs from 'node:fs';

@@ -1,5 +1,6 @@
 /** The kernel's NFS and SMB clients write to a share while its server loses power. */
 // @covers shares core/volume/shares failover/address
+// @alone
 // @needs root namespaces procps address shares qemu-system-x86 kmod
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
