@@ -107,7 +107,8 @@ test('a replaced disk is refused when it returns, because it has missed deletion
 });
 
 /** Flips one byte of an object's stored data, on the first device that has it in `folder`. */
-function flipByte(folder: 'blobs' | 'log', marker: string): void {
+function flipByte(folder: 'blobs' | 'log', object: string): void {
+  const marker = bodies.get(object)?.subarray(0, 32) ?? expect.unreachable();
   for (const name of ['d1', 'd2', 'd3', 'd4']) {
     const path = join(cloud.data, 'devices', name, folder);
     for (const entry of fs.readdirSync(path, { recursive: true, withFileTypes: true })) {
@@ -117,23 +118,23 @@ function flipByte(folder: 'blobs' | 'log', marker: string): void {
       const at = fs.readFileSync(file).lastIndexOf(marker);
       if (at < 0) continue;
       const descriptor = fs.openSync(file, 'r+');
-      fs.writeSync(descriptor, Buffer.from('X'), 0, 1, at);
+      fs.writeSync(descriptor, Buffer.of(~marker.readUInt8()), 0, 1, at);
       fs.closeSync(descriptor);
       return;
     }
   }
-  throw new Error(`no device has it in ${folder}`);
+  throw new Error(`no device has ${object} in ${folder}`);
 }
 
 test('a flipped byte in a log or a blob is detected and repaired', async () => {
   const flips = [
-    ['blobs', 'object 4 object 4 '],
-    ['log', 'object 2 object 2 '],
-    ['log', 'object 1 object 1 '],
+    ['blobs', 'o4'],
+    ['log', 'o2'],
+    ['log', 'o1'],
   ] as const;
-  for (const [folder, marker] of flips) {
+  for (const [folder, object] of flips) {
     const { healed } = (await status()).copies;
-    flipByte(folder, marker);
+    flipByte(folder, object);
     const now = await untilStatus(
       ({ copies, devices }) =>
         copies.healed > healed && devices.every(({ quarantined }) => quarantined === 0),
