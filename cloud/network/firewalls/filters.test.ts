@@ -16,11 +16,11 @@ test.each([
   ['51:52', [52]],
   ['51', []],
   ['54', [54]],
-])('UDP source ports %s include the stand-in for port 53 only with that port', (range, ports) => {
+])('UDP source ports %s include the substitute for port 53 only with that port', (range, ports) => {
   expect(portsOf('udp', range)).toEqual(ports);
 });
 
-test('TCP has no stand-in port', () => {
+test('TCP has no substitute port', () => {
   expect(portsOf('tcp', '53')).toEqual([53]);
   expect(portsOf('tcp', '51')).toEqual([51]);
 });

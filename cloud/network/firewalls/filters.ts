@@ -1,7 +1,7 @@
 /** A policy's rules as the compiler's input. */
 import { cidrOf } from '../addresses/ip.ts';
 import type { Model } from '../ovn/model.ts';
-import { dnsPort, dnsStandInPort } from '../ovn/naming.ts';
+import { dnsPort, dnsSubstitutePort } from '../ovn/naming.ts';
 import type { Filter } from './compile.ts';
 import type { FirewallPolicy, FirewallRule } from './documents.ts';
 import type { Range } from './ranges.ts';
@@ -33,20 +33,20 @@ export function filtersOf(model: RuleModel, policy: FirewallPolicy | undefined):
   });
 }
 
-/** UDP from port 53 may carry the stand-in port, so a rule matches both ports or neither. */
+/** UDP from port 53 may carry the substitute port, so a rule matches both ports or neither. */
 export function sourcePortsOf(
   rule: Pick<FirewallRule, 'protocol' | 'source_port'>,
 ): Range[] | undefined {
   const ranges = portsOf(rule.source_port);
   if (rule.protocol !== 'udp') return ranges;
-  const [dns, standIn] = [BigInt(dnsPort), BigInt(dnsStandInPort)];
+  const [dns, substitute] = [BigInt(dnsPort), BigInt(dnsSubstitutePort)];
   return ranges?.flatMap((range) => {
     const has = (port: bigint): boolean => range.first <= port && port <= range.last;
-    if (has(dns) === has(standIn)) return [range];
-    if (has(dns)) return [{ first: standIn, last: standIn }, range];
+    if (has(dns) === has(substitute)) return [range];
+    if (has(dns)) return [{ first: substitute, last: substitute }, range];
     return [
-      { first: range.first, last: standIn - 1n },
-      { first: standIn + 1n, last: range.last },
+      { first: range.first, last: substitute - 1n },
+      { first: substitute + 1n, last: range.last },
     ].filter(({ first, last }) => first <= last);
   });
 }

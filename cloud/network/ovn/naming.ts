@@ -10,4 +10,4 @@ export const overlayName = (type: string, id: number | null) => `${type}-${id}`;
 
 export const dnsPort = 53;
 /** The source port that ACLs may see in its place (`../host/flows/dns-guard.ts`). */
-export const dnsStandInPort = 51;
+export const dnsSubstitutePort = 51;

@@ -3,13 +3,13 @@
  * January 2025 admits it by a flow above every ACL (CVE-2025-0650). Where the integration bridge
  * has that flow, the guard's flows lead around it:
  *
- *  1. before the ACLs, the packet is marked and gets `dnsStandInPort` as its source port;
+ *  1. before the ACLs, the packet is marked and gets `dnsSubstitutePort` as its source port;
  *  2. the ACLs decide, and OVN's flow no longer matches;
  *  3. in the next table, a marked packet gets port 53 back.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { dnsPort, dnsStandInPort } from '../../ovn/naming.ts';
+import { dnsPort, dnsSubstitutePort } from '../../ovn/naming.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 
@@ -53,7 +53,7 @@ export class DnsGuard {
     if (changes.length > 0) {
       const file = join(folder, 'dns-guard.flows');
       fs.writeFileSync(file, `${changes.join('\n')}\n`);
-      // A bundle is atomic, so no packet leaves with the stand-in port.
+      // A bundle is atomic, so no packet leaves with the substitute port.
       await run('ovs-ofctl', ['-O', 'OpenFlow14', '--bundle', 'add-flows', bridge, file]);
     }
     this.hasBypass = dump.includes(`priority=${bypassPriority},`);
@@ -85,8 +85,8 @@ export function planDnsGuard(dump: string): string[] {
 function flowsAround(table: number): string[] {
   return ['udp', 'udp6'].flatMap((udp) => [
     `add cookie=${cookie},table=${table},priority=${bypassPriority + 1},${udp},tp_src=${dnsPort},${loopback}=0,` +
-      `actions=load:1->${mark},set_field:${dnsStandInPort}->udp_src,resubmit(,${table})`,
-    `add cookie=${cookie},table=${table + 1},priority=65535,${udp},tp_src=${dnsStandInPort},${mark}=1,` +
+      `actions=load:1->${mark},set_field:${dnsSubstitutePort}->udp_src,resubmit(,${table})`,
+    `add cookie=${cookie},table=${table + 1},priority=65535,${udp},tp_src=${dnsSubstitutePort},${mark}=1,` +
       `actions=load:0->${mark},set_field:${dnsPort}->udp_src,resubmit(,${table + 1})`,
   ]);
 }
