@@ -4,8 +4,19 @@ import { type ClusterMap, decodeMap } from '#membership/cluster-map';
 import type { ClusterRecord } from '#membership/record/cluster-record';
 import { type Entry, isNewer } from '#membership/record/replicated-record';
 import { machineOf } from '#ring';
-import type { SimCluster } from './cluster.ts';
-import { ownersOf } from './devices.ts';
+import type { SimulationRun } from '../failover/scene.ts';
+import { type Copies, ownersOf } from './devices.ts';
+import type { MemberDisk } from './member-disk.ts';
+import type { SimMember } from './sim-member.ts';
+
+/** What the checks read of the simulated cluster. */
+interface CheckedCluster {
+  readonly scene: SimulationRun;
+  readonly copies: Copies;
+  readonly disks: ReadonlyMap<string, MemberDisk>;
+  readonly processes: ReadonlyMap<string, SimMember>;
+  findController(): SimMember | undefined;
+}
 
 /** A shared value with the IDs of its last writes, so that a lost or forked write is visible. */
 export interface Marker {
@@ -23,7 +34,7 @@ export class Checks {
   /** Of the newest control plane. The database fences older ones. */
   term = 0;
   acknowledgedRevocations = 0;
-  private readonly cluster: SimCluster;
+  private readonly cluster: CheckedCluster;
   private map: ClusterMap;
   private readonly records = new WeakSet<ClusterRecord>();
   private readonly maps = new Map<number, ClusterRecord['map']>();
@@ -31,7 +42,7 @@ export class Checks {
   private readonly controllers = new Map<number, string>();
   private position = { term: 1, serial: 1 };
 
-  constructor(cluster: SimCluster, record: ClusterRecord) {
+  constructor(cluster: CheckedCluster, record: ClusterRecord) {
     this.cluster = cluster;
     this.record = record;
     this.map = decodeMap(record.map, 'the record');

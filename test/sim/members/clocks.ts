@@ -1,77 +1,28 @@
 /** The machines' system clocks, their faults, and the checks of the members' time. */
-import type { VirtualClock } from '#common';
-import type { MachineTime } from '#common/system/machine-time';
-import { CheckedTime } from '#common/time/timeline';
-import { type ClockRecord, Timekeeper } from '#membership/clock/timekeeper';
-import { HostClock } from '../simulation/host-clock.ts';
-import type { SimCluster } from './cluster.ts';
+import type { SimulationRun } from '../failover/scene.ts';
+import type { Checks } from './checks.ts';
+import { clockSettings, KeptClock, SimMachine } from './kept-clock.ts';
+import type { SimMember } from './sim-member.ts';
 
-const settings = { clockSkewMaxMs: 10_000, clockGapMaxMs: 3_600_000 };
-const toleranceUs = settings.clockSkewMaxMs * 1000;
+/** What the clocks use of the simulated cluster. */
+interface ClockedCluster {
+  readonly scene: SimulationRun;
+  readonly checks: Checks;
+  readonly processes: ReadonlyMap<string, SimMember>;
+  crash(member: SimMember): void;
+}
+
+const toleranceUs = clockSettings.clockSkewMaxMs * 1000;
 const dayUs = 86_400_000_000;
-const recordEveryMs = 5_000;
 /** Pauses and delays from the time of faults may still last. */
 const noticeMsMax = 30_000;
 
-/** What outlasts a member's process. */
-class SimMachine implements MachineTime {
-  bootId = 'first';
-  skewUs = 0;
-  record: ClockRecord | undefined;
-  private readonly time: VirtualClock;
-  private bootedMs = 0;
-
-  constructor(time: VirtualClock) {
-    this.time = time;
-  }
-
-  reboot(): void {
-    this.bootedMs = this.time.monotonicMs();
-    this.bootId = String(this.bootedMs);
-  }
-
-  wallUs = (): number => this.time.nowUs() + this.skewUs;
-  monotonicUs = (): number => (this.time.monotonicMs() - this.bootedMs) * 1000;
-  uptimeUs = (): number => this.monotonicUs();
-  isSynchronized = (): boolean => false;
-}
-
-/** A process's clock with the production timekeeper. */
-export class KeptClock extends HostClock {
-  readonly keeper: Timekeeper;
-  private readonly keptTime: CheckedTime;
-
-  constructor(time: VirtualClock, machine: SimMachine) {
-    super(time, { us: 0 });
-    this.keptTime = new CheckedTime(machine);
-    this.keeper = new Timekeeper({
-      machine,
-      settings,
-      record: machine.record,
-      isAlone: false,
-      publish: (timeline) => {
-        this.keptTime.timeline = timeline;
-      },
-    });
-    const save = () => {
-      machine.record = this.keeper.record();
-      this.after(recordEveryMs, save);
-    };
-    save();
-  }
-
-  override nowUs = (): number => this.keptTime.nowUs();
-  override earliestUs = (): number => this.keptTime.earliestUs();
-  override latestUs = (): number => this.keptTime.latestUs();
-  override isConfirmed = (): boolean => this.keptTime.isConfirmed();
-}
-
 export class SimClocks {
-  private readonly cluster: SimCluster;
+  private readonly cluster: ClockedCluster;
   private readonly machines = new Map<string, SimMachine>();
   private wrongDates = 0;
 
-  constructor(cluster: SimCluster) {
+  constructor(cluster: ClockedCluster) {
     this.cluster = cluster;
   }
 

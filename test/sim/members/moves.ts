@@ -1,34 +1,6 @@
-/** Changes of address, and the beacons by which members on one link find each other. */
-import type { Beacon, BeaconListener } from '#membership/members/addresses/link-beacon';
+/** Changes of the machines' addresses. */
 import type { Member } from '#membership/members/member';
 import type { SimCluster } from './cluster.ts';
-import type { MemberNetwork, NetworkHost } from './network.ts';
-
-export class SimLink {
-  /** False on a routed network. */
-  hasMulticast = true;
-  private readonly network: MemberNetwork;
-  private readonly listeners = new Map<NetworkHost, BeaconListener>();
-
-  constructor(network: MemberNetwork) {
-    this.network = network;
-  }
-
-  beaconOf(sender: NetworkHost, self: Member): Beacon {
-    const { network, listeners } = this;
-    return {
-      announce: async (onHeard) => {
-        listeners.set(sender, onHeard);
-        for (const [receiver, listener] of this.hasMulticast ? listeners : []) {
-          if (!receiver.clock.isAlive) listeners.delete(receiver);
-          else if (!network.isCut(sender.name, receiver.name))
-            receiver.clock.after(network.latencyMs(), () => listener(self.id, self));
-        }
-      },
-      close: () => listeners.delete(sender),
-    };
-  }
-}
 
 /** Restarts machines at other hosts, which are given by machine name. */
 export function moveMachines(cluster: SimCluster, hosts: Readonly<Record<string, string>>): void {

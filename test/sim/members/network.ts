@@ -1,11 +1,12 @@
 /** A simulated transport for the mesh: ordered byte streams that are delayed, cut and reset. */
 import { Duplex } from 'node:stream';
+import type { Beacon, BeaconListener } from '#membership/members/addresses/link-beacon';
+import type { Member } from '#membership/members/member';
 import type { Mesh } from '#membership/members/mesh/mesh';
 import { type MeshTransport, memberUnreachable } from '#membership/members/mesh/transport';
 import { readLine } from '#wire/rpc/read-line';
 import type { SimulationRun } from '../failover/scene.ts';
 import type { HostClock } from '../simulation/host-clock.ts';
-import { SimLink } from './moves.ts';
 
 /** One life of a member's process. */
 export interface NetworkHost {
@@ -64,6 +65,33 @@ export class MemberNetwork {
             resolve(near);
           });
         }),
+    };
+  }
+}
+
+/** The beacons by which members on one link find each other. */
+class SimLink {
+  /** False on a routed network. */
+  hasMulticast = true;
+  private readonly network: MemberNetwork;
+  private readonly listeners = new Map<NetworkHost, BeaconListener>();
+
+  constructor(network: MemberNetwork) {
+    this.network = network;
+  }
+
+  beaconOf(sender: NetworkHost, self: Member): Beacon {
+    const { network, listeners } = this;
+    return {
+      announce: async (onHeard) => {
+        listeners.set(sender, onHeard);
+        for (const [receiver, listener] of this.hasMulticast ? listeners : []) {
+          if (!receiver.clock.isAlive) listeners.delete(receiver);
+          else if (!network.isCut(sender.name, receiver.name))
+            receiver.clock.after(network.latencyMs(), () => listener(self.id, self));
+        }
+      },
+      close: () => listeners.delete(sender),
     };
   }
 }

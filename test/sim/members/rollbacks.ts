@@ -1,30 +1,8 @@
-/** The production guard on each member, and a member that is restored to a snapshot. */
-import { silentLogger as log, noObservers } from '#common';
-import { MemberWitnesses } from '#membership/members/member-witnesses';
-import { RollbackGuard } from '#membership/witness/rollback-guard';
+/** A member that is restored to a snapshot. */
 import type { SimCluster } from './cluster.ts';
 import type { Operator } from './operator.ts';
-import type { SimMember } from './sim-member.ts';
 
 const roundMs = 500;
-
-export function openWitnesses({ core, disk, clock }: SimMember, { scene }: SimCluster): void {
-  const { random } = scene;
-  const guard = new RollbackGuard({
-    clock,
-    random,
-    log,
-    observers: noObservers,
-    store: {
-      state: disk.positions,
-      save: (positions) => disk.write(clock, () => Object.assign(disk, { positions })),
-    },
-    expectsWitnesses: true,
-    waitMs: 60_000,
-    refillableMax: () => 0,
-  });
-  new MemberWitnesses(core, guard, random);
-}
 
 /**
  * In a healthy cluster, a minority misses changes. Then the others go down, and the minority

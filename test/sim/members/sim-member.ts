@@ -8,15 +8,32 @@ import { MemberCore } from '#membership/members/member-core';
 import type { ControlPlaneProcess, RingParts } from '#membership/members/member-parts';
 import { openMemberStorage } from '#membership/members/member-storage';
 import type { MemberStore } from '#membership/members/member-store';
+import { MemberWitnesses } from '#membership/members/member-witnesses';
 import { MemberClocks } from '#membership/members/mesh/member-clocks';
 import { Membership } from '#membership/membership';
+import type { ClusterRecord } from '#membership/record/cluster-record';
+import type { Entry } from '#membership/record/replicated-record';
 import { RingChange } from '#membership/ring/ring-change';
+import { RollbackGuard } from '#membership/witness/rollback-guard';
 import type { RingEpochs } from '#wire';
-import type { KeptClock } from './clocks.ts';
-import type { SimCluster } from './cluster.ts';
-import { nodeClient } from './devices.ts';
+import type { SimulationRun } from '../failover/scene.ts';
+import { type Copies, nodeClient } from './devices.ts';
+import type { KeptClock } from './kept-clock.ts';
 import type { MemberDisk } from './member-disk.ts';
-import { openWitnesses } from './rollbacks.ts';
+import type { MemberNetwork } from './network.ts';
+
+/** What a member uses of the simulated cluster. */
+interface Surroundings {
+  readonly scene: SimulationRun;
+  readonly network: MemberNetwork;
+  readonly copies: Copies;
+  readonly checks: {
+    committed(entry: Entry<ClusterRecord>): void;
+    controlPlaneStarted(member: string, term: number): void;
+  };
+  reaches(from: string, device: number): boolean;
+  newDeviceIds(count: number): number[];
+}
 
 const settings = { memberTimeoutMs: 3_000, drainAfterMs: 20_000, waveMovesMax: 4 };
 
@@ -34,10 +51,10 @@ export class SimMember {
   controlPlaneTerm: number | undefined;
   /** The maps that its devices accept. */
   epochs: RingEpochs | undefined;
-  private readonly cluster: SimCluster;
+  private readonly cluster: Surroundings;
 
   constructor(
-    cluster: SimCluster,
+    cluster: Surroundings,
     { disk, store, clock }: { disk: MemberDisk; store: MemberStore; clock: KeptClock },
   ) {
     const { name, id } = store.self;
@@ -71,7 +88,7 @@ export class SimMember {
     const beacon = cluster.network.link.beaconOf(host, core.mesh.self);
     this.exchange = new AddressExchange(core, transport, beacon);
     this.clocks = new MemberClocks(core, clock.keeper);
-    openWitnesses(this, cluster);
+    openWitnesses(this, cluster.scene);
     this.data = this.ringParts(membership);
     this.role = new ControllerRole({
       core,
@@ -140,4 +157,21 @@ export class SimMember {
       },
     };
   }
+}
+
+function openWitnesses({ core, disk, clock }: SimMember, { random }: SimulationRun): void {
+  const guard = new RollbackGuard({
+    clock,
+    random,
+    log,
+    observers: noObservers,
+    store: {
+      state: disk.positions,
+      save: (positions) => disk.write(clock, () => Object.assign(disk, { positions })),
+    },
+    expectsWitnesses: true,
+    waitMs: 60_000,
+    refillableMax: () => 0,
+  });
+  new MemberWitnesses(core, guard, random);
 }
