@@ -1,9 +1,8 @@
 /** What a seed draws: its machines, its settings, and which workloads and faults it has. */
 import type { Random } from '#common';
 import { type Settings, settingsOf } from '#server/settings';
-import { faultKinds } from './faults.ts';
+import { between, pick, streamOf } from './draws.ts';
 import { drawSettings, resolveContradictions, type SettingValues } from './scaled-settings.ts';
-import { between, pick, streamOf } from './world.ts';
 
 export interface HostPlan {
   readonly cores: number;
@@ -61,7 +60,11 @@ export const profiles: Readonly<Record<string, readonly string[] | undefined>> =
 const machineCounts = [1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5];
 const gib = 1024 ** 3;
 
-export function drawBlueprint(seed: number, { without = [], ...fixed }: Restrictions): Blueprint {
+export function drawBlueprint(
+  seed: number,
+  faultKinds: readonly string[],
+  { without = [], ...fixed }: Restrictions,
+): Blueprint {
   const random = streamOf(seed, 'blueprint');
   const required = profiles[fixed.profile ?? ''];
   const isAlone = fixed.profile === 'one-machine' || fixed.profile === 'devices';

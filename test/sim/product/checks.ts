@@ -6,9 +6,10 @@ import type { Blueprint } from './blueprint.ts';
 import { getOf } from './clients/archive.ts';
 import { describe, isOk } from './clients/object-client.ts';
 import type { Users } from './clients/users.ts';
-import type { Scene } from './faults.ts';
+import { between, pick } from './draws.ts';
 import { type Drive, filesIn } from './machine/drive.ts';
-import { between, dayMs, pick } from './world.ts';
+import type { Scene } from './scene.ts';
+import { dayMs } from './world.ts';
 
 const mib = 1024 ** 2;
 

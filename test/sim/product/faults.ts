@@ -1,20 +1,12 @@
 /** The faults of machines, disks and networks, and the operator's changes under load. */
 
-import type { Random } from '#common';
 import type { CloudStatus } from '#membership/status/cloud-status';
+import { between, pick } from './draws.ts';
 import { type Drive, filesIn } from './machine/drive.ts';
 import type { Host } from './machine/host.ts';
 import { reinstall, swapDisks } from './moved-disks.ts';
-import type { Operator } from './operator/operator.ts';
-import type { Remedies } from './operator/remedies.ts';
-import { between, dayMs, pick, type World } from './world.ts';
-
-export interface Scene {
-  readonly world: World;
-  readonly operator: Operator;
-  readonly remedies: Remedies;
-  readonly random: Random;
-}
+import type { Scene } from './scene.ts';
+import { dayMs, type World } from './world.ts';
 
 /** A machine that runs, and one of its drives. */
 interface Target extends Scene {

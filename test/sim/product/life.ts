@@ -17,11 +17,12 @@ import {
   checkQuietDay,
 } from './checks.ts';
 import { Users } from './clients/users.ts';
-import { injectFaults, type Scene } from './faults.ts';
-import { Host } from './machine/host.ts';
+import { between, pick } from './draws.ts';
+import { injectFaults } from './faults.ts';
 import { Operator } from './operator/operator.ts';
 import { Remedies } from './operator/remedies.ts';
-import { between, dayMs, pick, type World } from './world.ts';
+import type { Scene } from './scene.ts';
+import { dayMs, type World } from './world.ts';
 
 export async function live(world: World, days: number): Promise<void> {
   const { features } = world.blueprint;
@@ -48,7 +49,7 @@ export async function live(world: World, days: number): Promise<void> {
 async function found({ world, remedies }: Scene): Promise<CloudStatus | undefined> {
   const [plan, ...others] = world.blueprint.hosts;
   if (plan === undefined) return undefined;
-  const first = new Host(world, plan);
+  const first = world.addHost(plan);
   const text = JSON.stringify(sectionsOf(world.blueprint.values));
   await first.command(({ files, path }) =>
     files.writeFileSync(path('settings.yaml'), text, { flush: true }),

@@ -2,9 +2,9 @@
 import type { Random } from '#common';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { writeFolderFromDisks } from '#server/start/returning-folder';
-import type { Scene } from './faults.ts';
 import type { Drive } from './machine/drive.ts';
 import { type Host, portBase } from './machine/host.ts';
+import type { Scene } from './scene.ts';
 
 interface Bay {
   readonly host: Host;

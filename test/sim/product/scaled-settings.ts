@@ -1,7 +1,7 @@
 /** Scales the intervals and limits of the data plane, each by up to a hundred either way. */
 import type { Random } from '#common';
 import { settingsSections } from '#server/settings';
-import { between } from './world.ts';
+import { between } from './draws.ts';
 
 /** By `section.name`. */
 export type SettingValues = Record<string, string | number | boolean>;

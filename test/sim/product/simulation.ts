@@ -11,6 +11,7 @@ import type { SimulationReport } from '../simulation/simulation.ts';
 import type { SimulationOptions } from '../simulation/simulation-options.ts';
 import { drawBlueprint, type Restrictions } from './blueprint.ts';
 import { imports } from './dynamic-imports.ts';
+import { faultKinds } from './faults.ts';
 import { live } from './life.ts';
 import { watchRealWork } from './real-work.ts';
 import { dayMs, World } from './world.ts';
@@ -29,7 +30,7 @@ const folder = join(tmpdir(), `pileus-sim-${String(process.pid).padStart(7, '0')
 export async function simulateProduct(
   options: SimulationOptions & Restrictions,
 ): Promise<ProductReport> {
-  const blueprint = drawBlueprint(options.seed, options);
+  const blueprint = drawBlueprint(options.seed, faultKinds, options);
   const world = new World(blueprint, folder, options.onEvent);
   const { seed, hosts, values, features } = blueprint;
   const chosen = [...features].filter((name) => !(name in values));

@@ -1,7 +1,8 @@
 /** Objects that are written once, and then kept for months, renamed, locked, expired or deleted. */
 import { createHash } from 'node:crypto';
 import type { Contents } from '../../objects/contents.ts';
-import { between, dayMs, pick, type World } from '../world.ts';
+import { between, pick } from '../draws.ts';
+import { dayMs, type World } from '../world.ts';
 import type { Response } from './http.ts';
 import { describe, isOk, type ObjectClient } from './object-client.ts';
 

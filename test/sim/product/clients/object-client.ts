@@ -2,8 +2,9 @@
 import aws4 from 'aws4';
 import type { Random } from '#common';
 import { portOf } from '#membership/ports';
+import { between, pick } from '../draws.ts';
 import { portBase } from '../machine/host.ts';
-import { between, pick, type World } from '../world.ts';
+import type { World } from '../world.ts';
 import { HttpClient, type Request, type Response } from './http.ts';
 
 export interface Account {

@@ -3,7 +3,8 @@ import type { Operation } from '../../../storm/linearizability.ts';
 import type { Contents } from '../../objects/contents.ts';
 import { KeyHistory } from '../../objects/key-history.ts';
 import * as model from '../../objects/versions-model.ts';
-import { between, pick, type World } from '../world.ts';
+import { between, pick } from '../draws.ts';
+import type { World } from '../world.ts';
 import type { Response } from './http.ts';
 import { describe, isOk, type ObjectClient } from './object-client.ts';
 

@@ -17,7 +17,7 @@ import { Refusal, s3, tagsOf } from '../../../sweep/fixture/requests.ts';
 import { type Item, readBuckets, type View } from '../../../sweep/fixture/view.ts';
 import type { MemoryCloud } from '../../../sweep/machine/memory-cloud.ts';
 import type { Operation } from '../../../sweep/operations/operation.ts';
-import { pick } from '../world.ts';
+import { pick } from '../draws.ts';
 import type { ObjectClient } from './object-client.ts';
 import { subjectOperations } from './operations.ts';
 import { type CloudParts, SubjectCloud } from './subject-cloud.ts';

@@ -1,8 +1,9 @@
 /** All users of the cloud: their buckets and volumes, and the loops that act on them. */
 import { type Random, unlessLate } from '#common';
 import { Contents } from '../../objects/contents.ts';
+import { between, pick } from '../draws.ts';
 import type { Operator } from '../operator/operator.ts';
-import { between, pick, type World } from '../world.ts';
+import type { World } from '../world.ts';
 import { Archive, expiryDays } from './archive.ts';
 import type { Request } from './http.ts';
 import { type Account, describe, isOk, ObjectClient } from './object-client.ts';

@@ -4,9 +4,10 @@ import { portOf } from '#membership/ports';
 import { type Bounds, Content, Moments, type Write } from '../../volumes/content.ts';
 import { NbdDisk } from '../../volumes/nbd-client.ts';
 import { sectorBytes, stamped, stampOf, stampsIn } from '../../volumes/stamps.ts';
+import { pick } from '../draws.ts';
 import { portBase } from '../machine/host.ts';
 import type { Operator } from '../operator/operator.ts';
-import { pick, type World } from '../world.ts';
+import type { World } from '../world.ts';
 import { describe, isOk, type ObjectClient } from './object-client.ts';
 
 const sectors = 4096;

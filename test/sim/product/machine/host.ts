@@ -8,7 +8,7 @@ import { writeMemberFolder } from '#server/start/join-cluster';
 import { openCloud, type RunningCloud } from '#server/start/open-cloud';
 import { makeRoom } from '#server/start/start-check';
 import type { HostPlan } from '../blueprint.ts';
-import type { World } from '../world.ts';
+import type { Environment } from '../environment.ts';
 import { Drive } from './drive.ts';
 import { FileSystem } from './file-system.ts';
 import { Process } from './process.ts';
@@ -18,7 +18,7 @@ export const portBase = 8080;
 const closeMsMax = 30_000;
 
 export class Host {
-  readonly world: World;
+  readonly world: Environment;
   readonly name: string;
   readonly address: string;
   readonly cores: number;
@@ -42,8 +42,7 @@ export class Host {
   /** Undefined unless a supervisor would restart the process. */
   private restarts: number | undefined;
 
-  constructor(world: World, plan: HostPlan) {
-    const number = world.hosts.push(this);
+  constructor(world: Environment, number: number, plan: HostPlan) {
     this.world = world;
     this.plan = plan;
     this.name = `m${number}`;

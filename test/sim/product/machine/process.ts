@@ -4,6 +4,7 @@ import {
   type Clock,
   createLogger,
   createMetrics,
+  type MemoryKept,
   type Random,
   type Timer,
   type VirtualClock,
@@ -13,17 +14,32 @@ import { startMd5 } from '#common/crypto/md5';
 import type { MachineTime } from '#common/system/machine-time';
 import { CheckedTime } from '#common/time/timeline';
 import type { Machine } from '#server/process/machine';
+import type { Environment } from '../environment.ts';
 import { simulatedDisk, simulatedIndex } from './disk.ts';
+import type { FileSystem } from './file-system.ts';
 import { simulatedFiles } from './files.ts';
-import type { Host } from './host.ts';
 import { seededKeyPair } from './keys.ts';
 import type { Endpoint, Owner } from './network.ts';
 import { SimulatedNet } from './sockets.ts';
 import { simulatedImages, simulatedSqlite } from './sqlite.ts';
 import { simulatedThreads } from './threads.ts';
 
+/** What a process uses of its machine and its supervisor. */
+interface ProcessHost {
+  readonly world: Environment;
+  readonly name: string;
+  readonly address: string;
+  readonly cores: number;
+  readonly bootId: string;
+  readonly system: FileSystem;
+  readonly memory: MemoryKept;
+  machineTime(): MachineTime;
+  restart(): void;
+  kill(): void;
+}
+
 export class Process {
-  readonly host: Host;
+  readonly host: ProcessHost;
   readonly threads = new Set<Thread>();
   readonly time: MachineTime;
   readonly processTime: CheckedTime;
@@ -34,7 +50,7 @@ export class Process {
   waiting: (() => void)[] | undefined;
   private pauses = 0;
 
-  constructor(host: Host) {
+  constructor(host: ProcessHost) {
     this.host = host;
     this.time = host.machineTime();
     this.processTime = new CheckedTime(this.time);
@@ -124,6 +140,10 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
   const parts = { system, clock: thread, random, bootId };
   const memoryBytes = 32 * 1024 ** 3;
   const stream = { write: (line: string) => world.logged(hostname, line) };
+  const startWorker = () => {
+    world.count('workers started');
+    return new Thread(process);
+  };
   return {
     ...{ hostname, cores, memoryBytes, time, processTime },
     random: { ...random, keyPair: () => seededKeyPair(random) },
@@ -134,7 +154,7 @@ function machineOf(process: Process, thread: Thread, random: Random): Machine {
     indexOf: (folder) => simulatedIndex(parts, folder, world.blueprint.scanMs),
     openSqlite: simulatedSqlite(parts, process.atExit),
     sqliteImages: simulatedImages(parts),
-    openThreads: (count) => simulatedThreads(process, count, () => new Thread(process)),
+    openThreads: (count) => simulatedThreads(process.main, count, startWorker),
     openMemory: async () => host.memory,
     joinMemory: undefined,
     busyMs: () => world.busyMs(),

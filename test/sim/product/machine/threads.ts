@@ -1,14 +1,22 @@
 /** Imitates worker threads within one thread. The real pool and scaler start and end them. */
-import { giveBack, type Random } from '#common';
+import { type Clock, giveBack, type Random } from '#common';
 import { MessageDecoder } from '#common/threads/message-codec';
 import type { ThreadTransport } from '#common/threads/thread-calls';
-import type { Threads } from '#server/process/machine';
+import type { Machine, Threads } from '#server/process/machine';
 import { runWorker } from '#server/workers/run-worker';
 import { type Endpoint, listenerKey } from './network.ts';
-import type { Process, Thread } from './process.ts';
+import type { SimulatedNet } from './sockets.ts';
 
-export function simulatedThreads(process: Process, count: number, start: () => Thread): Threads {
-  const { main, host } = process;
+/** The main thread or a worker. */
+interface Thread extends Clock {
+  /** The address of its machine. */
+  readonly host: string;
+  readonly net: SimulatedNet;
+  readonly machine: Machine;
+  end(how: 'exit'): void;
+}
+
+export function simulatedThreads(main: Thread, count: number, start: () => Thread): Threads {
   const { random } = main.machine;
   const sizes = Int32Array.of(1, 1, 1);
   const decoder = new MessageDecoder();
@@ -33,7 +41,6 @@ export function simulatedThreads(process: Process, count: number, start: () => T
     spawn: async (worker) => {
       await main.sleep(50 + random.below(300));
       const thread = start();
-      host.world.count('workers started');
       const accept = (_: unknown, descriptor: number) => {
         const endpoint = passed.get(descriptor);
         if (passed.delete(descriptor) && endpoint !== undefined) thread.net.serve(endpoint);
@@ -52,7 +59,7 @@ export function simulatedThreads(process: Process, count: number, start: () => T
     link: () => {},
     disconnect: (worker) => void inboxes.delete(worker),
     divert: (address, take) => {
-      const key = listenerKey(host.address, address);
+      const key = listenerKey(main.host, address);
       main.net.diversions.set(key, (endpoint) =>
         take(() => {
           passed.set(++lastDescriptor, endpoint);

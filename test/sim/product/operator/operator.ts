@@ -4,9 +4,10 @@ import type { CallArguments, CallName, CallResult } from '#core/control/calls/ca
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from '#replicator/verify/index';
 import { HttpClient } from '../clients/http.ts';
+import { pick } from '../draws.ts';
 import type { Host } from '../machine/host.ts';
 import { SimulatedNet } from '../machine/sockets.ts';
-import { pick, type World } from '../world.ts';
+import type { World } from '../world.ts';
 
 const commandMsMax = 180_000;
 

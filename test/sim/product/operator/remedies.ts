@@ -4,7 +4,7 @@
  */
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { drawHost } from '../blueprint.ts';
-import { Host } from '../machine/host.ts';
+import type { Host } from '../machine/host.ts';
 import { dayMs, type World } from '../world.ts';
 import type { Operator } from './operator.ts';
 
@@ -48,7 +48,7 @@ export class Remedies {
     const { world, operator } = this;
     const invitation = await operator.attempt('member-invite', {});
     if (invitation === undefined) return undefined;
-    const host = new Host(world, plan);
+    const host = world.addHost(plan);
     host.isLost = true;
     for (let attempt = 0; host.isLost; attempt++)
       try {
