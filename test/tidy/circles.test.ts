@@ -2,9 +2,6 @@
 import { expect, test } from 'vitest';
 import { fileOf, importsOf, type Source, sources } from './sources.ts';
 
-/** Their machines, networks and faults hold the simulated world that holds them. */
-const exempt = /^test\/sim\/(members|product)\//;
-
 /** The strongly connected components, by Tarjan's algorithm. */
 function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
   const order = new Map<string, number>();
@@ -31,10 +28,11 @@ function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
 }
 
 test('no source file is in an import cycle', () => {
-  const checked = sources().filter(({ path }) => !exempt.test(path));
   const imported = (source: Source) =>
     importsOf(source).flatMap((name) => fileOf(source, name) ?? []);
-  expect(circlesIn(new Map(checked.map((source) => [source.path, imported(source)])))).toEqual([]);
+  expect(circlesIn(new Map(sources().map((source) => [source.path, imported(source)])))).toEqual(
+    [],
+  );
 });
 
 test('the check detects a cycle', () => {
