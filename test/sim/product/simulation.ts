@@ -112,6 +112,8 @@ function isolate(world: World): () => void {
   });
   for (const name of Object.keys(process.env))
     if (name.startsWith('PILEUS_')) delete process.env[name];
+  // As root, a simulated member would install packages on the real machine.
+  process.env.PILEUS_INSTALLS = 'no';
   const unwatch = watchRealWork((what) =>
     world.report('replay', `work ran on the real machine: ${what}`),
   );
