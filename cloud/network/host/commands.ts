@@ -33,8 +33,8 @@ async function launchChild({ command, ...options }: ToolInvocation): Promise<Too
 
 let launcher = launchChild;
 
-/** Changes how this whole process starts tools. */
-export function launchToolsWith(launch: typeof launchChild): void {
+/** Changes how this whole process starts tools. Without an argument, it forks for each. */
+export function launchToolsWith(launch = launchChild): void {
   launcher = launch;
 }
 

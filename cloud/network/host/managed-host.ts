@@ -82,7 +82,7 @@ export class LocalHost implements ManagedHost {
   private overlaid: string | undefined;
   private arranging: Promise<void> | undefined;
   private swept = false;
-  /** The switch's `life` at the last check that found no problem. */
+  /** The switch's `life` when the meshes and the traffic counters were last restored. */
   private settledIn = '';
   private readonly log: Logger;
   /** Bridges, ports, settings and firewall rules that were restored. */
@@ -140,17 +140,23 @@ export class LocalHost implements ManagedHost {
     const isNew = life !== this.settledIn || repaired > 0;
     // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
-    try {
-      await this.dnsGuard.check(isNew);
+    const settle = async (): Promise<void> => {
       await this.meshes?.check(isNew);
-      await this.guard.check(isNew);
       if (isNew) await this.outside.renew();
       this.settledIn = life;
-    } finally {
-      this.repaired += repaired;
-      if (isNew) this.renewals++;
-    }
-    await this.tunnelAddress.check(this.peers);
+    };
+    // The steps are independent, so one that keeps failing must not leave guests without a guard.
+    const failures: unknown[] = [];
+    for (const step of [
+      () => this.dnsGuard.check(isNew),
+      () => this.guard.check(isNew),
+      settle,
+      () => this.tunnelAddress.check(this.peers),
+    ])
+      await step().catch((error: unknown) => failures.push(error));
+    this.repaired += repaired;
+    if (isNew) this.renewals++;
+    if (failures.length > 0) throw failures[0];
     return started;
   }
 
@@ -180,7 +186,8 @@ export class LocalHost implements ManagedHost {
     outside,
   }: DesiredHostState): Promise<void> {
     this.peers = peers;
-    this.dnsGuard.hasGuests = places.length > 0;
+    // Only a network with DHCP in IPv4 has a metadata endpoint.
+    this.dnsGuard.hasGuests = places.length > 0 || guarded.length > 0;
     await this.guard.ensure(guarded);
     const reachable = this.host.uplink === undefined ? [] : peers;
     const stamp = JSON.stringify([overlays, reachable]);

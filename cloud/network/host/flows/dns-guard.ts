@@ -7,11 +7,10 @@
  *  2. the ACLs decide, and OVN's flow no longer matches;
  *  3. in the next table, a marked packet gets port 53 back.
  */
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { dnsPort, dnsSubstitutePort } from '../../ovn/naming.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
+import { changeFlows, GuardSchedule, integrationBridgeOf } from './guard-flows.ts';
 
 const cookie = '0x70696d';
 const bypassPriority = 34_000;
@@ -19,14 +18,11 @@ const bypassPriority = 34_000;
 const loopback = 'reg10[0]';
 /** No OVN with the flaw uses this flag. */
 const mark = 'reg10[27]';
-/** There is one check per second. */
-const checksAfterStart = 10;
 const checksBetween = 10;
 
 export class DnsGuard {
   private readonly host: HostSwitch;
-  private checks = 0;
-  private unsettled = 0;
+  private readonly schedule = new GuardSchedule(checksBetween, () => this.apply());
   /** Until the bridge has OVN's flow, flawed or not, a host with guests always looks for it. */
   private hasBypass = false;
   hasGuests = false;
@@ -35,27 +31,14 @@ export class DnsGuard {
     this.host = host;
   }
 
-  /** ovn-controller clears the bridge some time after it starts. */
-  async check(started: boolean): Promise<void> {
-    if (started) this.unsettled = checksAfterStart;
-    this.checks++;
-    const isAwaited = this.hasGuests && !this.hasBypass;
-    const due = isAwaited || this.unsettled > 0 || this.checks % checksBetween === 0;
-    if (this.unsettled > 0) this.unsettled--;
-    if (due) await this.apply();
+  check(started: boolean): Promise<void> {
+    return this.schedule.check({ started, isUrgent: this.hasGuests && !this.hasBypass });
   }
 
   private async apply(): Promise<void> {
-    const { folder } = this.host.options;
-    const bridge = `unix:${join(folder, `${this.host.names.integration}.mgmt`)}`;
-    const dump = await dumpFlows(bridge);
+    const dump = await dumpFlows(integrationBridgeOf(this.host));
     const changes = planDnsGuard(dump);
-    if (changes.length > 0) {
-      const file = join(folder, 'dns-guard.flows');
-      fs.writeFileSync(file, `${changes.join('\n')}\n`);
-      // A bundle is atomic, so no packet leaves with the substitute port.
-      await run('ovs-ofctl', ['-O', 'OpenFlow14', '--bundle', 'add-flows', bridge, file]);
-    }
+    if (changes.length > 0) await changeFlows(this.host, 'dns-guard.flows', changes);
     this.hasBypass = dump.includes(`priority=${bypassPriority},`);
   }
 }

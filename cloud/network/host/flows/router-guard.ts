@@ -1,24 +1,20 @@
 /**
  * Drops router advertisements from guests, with flows in the integration bridge: OVN admits them
- * before any of our ACLs. ovn-controller clears the bridge some time after it starts, so the flows
- * are rewritten often at first, and occasionally afterwards.
+ * before any of our ACLs.
  */
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import type { Model } from '../../ovn/model.ts';
-import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
+import { changeFlows, GuardSchedule } from './guard-flows.ts';
 
 const cookie = '0x70696c';
-/** There is one check per second. */
-const checksAfterStart = 10;
 const checksBetween = 30;
 
 export class RouterGuard {
   private readonly host: HostSwitch;
   private desired: readonly string[] | undefined;
-  private checks = 0;
-  private unsettled = 0;
+  private readonly schedule = new GuardSchedule(checksBetween, async () => {
+    if (this.desired !== undefined) await this.apply(this.desired);
+  });
 
   constructor(host: HostSwitch) {
     this.host = host;
@@ -31,23 +27,14 @@ export class RouterGuard {
     this.desired = macs;
   }
 
-  async check(started: boolean): Promise<void> {
-    if (started) this.unsettled = checksAfterStart;
-    this.checks++;
-    const due = this.unsettled > 0 || this.checks % checksBetween === 0;
-    if (this.unsettled > 0) this.unsettled--;
-    if (due && this.desired !== undefined) await this.apply(this.desired);
+  check(started: boolean): Promise<void> {
+    return this.schedule.check({ started });
   }
 
-  private async apply(macs: readonly string[]): Promise<void> {
-    const { folder } = this.host.options;
+  private apply(macs: readonly string[]): Promise<void> {
     const flow = `add cookie=${cookie},table=0,priority=65535,icmp6,icmp_type=134`;
-    const lines = macs.map((mac) => `${flow},dl_src=${mac},actions=drop\n`);
-    const file = join(folder, 'guard.flows');
-    fs.writeFileSync(file, [`delete cookie=${cookie}/-1\n`, ...lines].join(''));
-    const bridge = `unix:${join(folder, `${this.host.names.integration}.mgmt`)}`;
-    // A bundle is atomic, so the flows are never missing.
-    await run('ovs-ofctl', ['-O', 'OpenFlow14', '--bundle', 'add-flows', bridge, file]);
+    const lines = macs.map((mac) => `${flow},dl_src=${mac},actions=drop`);
+    return changeFlows(this.host, 'guard.flows', [`delete cookie=${cookie}/-1`, ...lines]);
   }
 }
 
