@@ -54,16 +54,20 @@ async function group(stateful: boolean, ...admitted: readonly number[]): Promise
   return { security_groups: [id] };
 }
 
-async function firewall(name: string, ...rules: readonly object[]): Promise<void> {
+async function policyOf(...rules: readonly object[]): Promise<unknown> {
   const firewall_rules: unknown[] = [];
   for (const rule of rules) {
     const values = { protocol: 'udp', ...rule };
     firewall_rules.push((await make('fwaas/firewall_rules', 'firewall_rule', values)).id);
   }
-  const policy = await make('fwaas/firewall_policies', 'firewall_policy', { firewall_rules });
+  return (await make('fwaas/firewall_policies', 'firewall_policy', { firewall_rules })).id;
+}
+
+async function firewall(name: string, ...ingressRules: readonly object[]): Promise<void> {
   await make('fwaas/firewall_groups', 'firewall_group', {
     ports: [at(name).port.id],
-    ingress_firewall_policy_id: policy.id,
+    ingress_firewall_policy_id: await policyOf(...ingressRules),
+    egress_firewall_policy_id: await policyOf({ action: 'allow' }),
   });
 }
 
@@ -251,9 +255,12 @@ const resolved = async (...question: Parameters<typeof ask>): Promise<string> =>
   (await ask(...question)).subarray(-4).join('.');
 
 describe('DNS', () => {
-  test.each(['stateful', 'stateless', 'unsecured'])('%s resolves a name', async (client) => {
-    expect(await resolved(client, outsideAddress, 'server')).toBe(ip('server'));
-  });
+  test.each(['stateful', 'stateless', 'unsecured', 'denying'])(
+    '%s resolves a name',
+    async (client) => {
+      expect(await resolved(client, outsideAddress, 'server')).toBe(ip('server'));
+    },
+  );
 
   test('a guest resolves a name on a network without connection tracking', async () => {
     expect(await resolved('untracked', ip('peer'), 'peer')).toBe(ip('peer'));
@@ -263,9 +270,12 @@ describe('DNS', () => {
     expect(await resolved('stateless', ip('unsecured', 6), 'server')).toBe(ip('server'));
   });
 
-  test.each(['stateful', 'unsecured', 'server'])('%s uses an outside resolver', async (client) => {
-    expect(String(await ask(client, outsideAddress, 'other'))).toBe('from the server');
-  });
+  test.each(['stateful', 'unsecured', 'server', 'denying'])(
+    '%s uses an outside resolver',
+    async (client) => {
+      expect(String(await ask(client, outsideAddress, 'other'))).toBe('from the server');
+    },
+  );
 
   test.each([
     ['stateful', () => ip('server')],
