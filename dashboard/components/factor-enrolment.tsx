@@ -1,13 +1,15 @@
 /** Shows a new second factor's QR code, takes a first passcode, and shows the recovery codes. */
 import { signal } from '@preact/signals';
-import { encode } from 'uqr';
 import { hasStatus } from '../api/http.ts';
 import { enrolFactor, type FactorOffer, type Owner } from '../api/second-factor.ts';
 import { w } from '../i18n/index.ts';
 import { CodeBlock, Copyable } from './copy.tsx';
 import { Field, FieldError, useFields } from './fields.tsx';
 import { Form } from './form.tsx';
+import { lazy } from './lazy.tsx';
 import { finishAll } from './toasts.tsx';
+
+const QrCode = lazy(async () => (await import('./qr-code.tsx')).QrCode);
 
 export interface Enrolment {
   readonly owner: Owner;
@@ -56,26 +58,5 @@ export function FactorEnrolment({ owner, offer, onDone }: Enrolment & { onDone()
         required
       />
     </Form>
-  );
-}
-
-/** Black on white in both themes, since many scanners read no inverted code. */
-function QrCode({ text }: { readonly text: string }) {
-  const { size, data } = encode(text, { border: 4 });
-  const modules = data.flatMap((row, y) =>
-    row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : '')),
-  );
-  return (
-    <svg
-      role="img"
-      aria-label={w.factor.qrCode}
-      viewBox={`0 0 ${size} ${size}`}
-      width={4 * size}
-      height={4 * size}
-      shape-rendering="crispEdges"
-    >
-      <rect width={size} height={size} fill="white" />
-      <path d={modules.join('')} fill="black" />
-    </svg>
   );
 }
