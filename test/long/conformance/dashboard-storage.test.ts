@@ -82,7 +82,7 @@ test('has only the storage pages, which are accessible and call no other service
     ),
   );
   expect(paths.join(' ')).toBe(
-    ' machines requests buckets volumes access secrets projects users activity audit',
+    ' machines requests buckets volumes shares access secrets projects users activity audit',
   );
   for (const path of [
     ...paths,
