@@ -299,7 +299,7 @@ test('the dashboard creates a firewall and a detector, and shows alerts and heal
   await checkPage(person, 'functions-topology');
   await person.link('Firewall desk Active').click();
   await person.button('Add rule').first().click();
-  await person.submit({ 'Port range': '70000' }, /not a port/);
+  await person.submit({ 'Port range': '70000' }, 'This value is not valid');
   await person.submit({ 'Port range': '7000-7002' });
   await until(async () => expect(await request(office.address, relayed.web)).toBe('200'), slowly);
   await checkPage(person, 'firewall-rules');
