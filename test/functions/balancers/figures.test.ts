@@ -132,7 +132,7 @@ describe('load balancers between guests', () => {
       await person.show('load-balancers?new');
       await person.field('Subnet').selectOption(guests.subnetId);
       await page.getByRole('checkbox', { name: addresses.a }).check();
-      await person.submit({ Name: 'front', 'Health check path': 'x' }, 'a URL path');
+      await person.submit({ Name: 'front', 'Health check path': 'x' }, 'This value is not valid');
       await person.submit({ 'Health check path': '/' });
       await person.link('front').click();
       await person.button('Allocate floating IP').click();
