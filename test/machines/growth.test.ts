@@ -8,8 +8,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { stringify } from 'yaml';
 import { releasedProgram } from '../install/upgrade/released.ts';
-import { launcher, root } from '../support/cloud.ts';
+import { launcher, root, testWorkers } from '../support/cloud.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
 import { findLost, say, secondsSince, takePauses, untilWorking } from './failover/cluster-state.ts';
 import {
@@ -33,7 +34,10 @@ beforeAll(async () => {
   first.program = join(folder, 'pileus');
   // Otherwise its launcher would install its own versions into our node_modules.
   fs.utimesSync(join(folder, 'package-lock.json'), 0, 0);
-  first.writeSettings(guestSettings);
+  // That release has only the former names of the workers' settings. The upgrade renames them.
+  const proxy = { frontThreads: testWorkers - 1, frontThreadsKept: testWorkers - 1 };
+  fs.mkdirSync(first.data, { recursive: true });
+  fs.writeFileSync(join(first.data, 'settings.yaml'), stringify({ ...guestSettings, proxy }));
   await first.pileus(['up', '--host', first.address]);
   load = await startLoad(machines);
 });
