@@ -139,6 +139,8 @@ async function loseSite({ machines, operator, tenant, files, offsite }: Site): P
   await operator.runScript(lostSiteScript('Finish', offsite));
   await operator.runScript(lostSiteScript('Replace the original', offsite));
   await tenant.moveTo(fresh);
+  // The restore has fenced the export: docs/user/volumes.md.
+  await operator.type(['volume', 'release', 'files']);
   await files.mount(fresh);
   await tenant.expectObjectsIntact();
   await tenant.expectFilesIntact();
