@@ -38,8 +38,9 @@ beforeAll(async () => {
   const proxy = { frontThreads: testWorkers - 1, frontThreadsKept: testWorkers - 1 };
   fs.mkdirSync(first.data, { recursive: true });
   fs.writeFileSync(join(first.data, 'settings.yaml'), stringify({ ...guestSettings, proxy }));
-  await first.pileus(['up', '--host', first.address]);
-  load = await startLoad(machines);
+  // The working tree's client of the control socket refuses so old a release.
+  const info = JSON.parse(await first.pileus(['up', '--json', '--host', first.address]));
+  load = await startLoad(machines, info);
 });
 afterEach(({ task }) => {
   if (task.result?.state === 'fail') say(`logs are in ${machines.keepLogs()}`);

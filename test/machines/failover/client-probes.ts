@@ -110,8 +110,8 @@ async function volumeProbe(machine: TestMachine) {
   });
 }
 
-export async function startClientProbes(machine: TestMachine): Promise<Probe[]> {
-  const info = await machine.info();
+export async function startClientProbes(machine: TestMachine, known?: CloudInfo): Promise<Probe[]> {
+  const info = known ?? (await machine.info());
   return Promise.all([s3Probe(info), swiftProbe(info), apiProbe(info), volumeProbe(machine)]);
 }
 

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { until } from '#common/testing/until';
+import type { CloudInfo } from '../../support/cloud.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { type Guests, guestSettings, prepareGuests, startGuests } from '../guests/guests.ts';
@@ -27,11 +28,11 @@ export interface Load extends Guests {
   isLoggedIn(): Promise<boolean>;
 }
 
-export async function startLoad(machines: TestMachines): Promise<Load> {
-  const info = await machines.get('m1').info();
+export async function startLoad(machines: TestMachines, known?: CloudInfo): Promise<Load> {
+  const info = known ?? (await machines.get('m1').info());
   const guests = await startGuests(machines, info);
   const isLoggedIn = await dashboardSession(info);
-  const probes = await startClientProbes(machines.get('m1'));
+  const probes = await startClientProbes(machines.get('m1'), info);
   await untilWorking(probes);
   return { ...guests, probes, isLoggedIn };
 }

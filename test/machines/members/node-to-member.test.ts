@@ -16,6 +16,7 @@ import { shellOf } from '../../support/machines/machine-shell.ts';
 import { addressBeside } from '../../support/machines/move-machines.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { followAdvice } from '../../support/printed-advice.ts';
+import { S3Client } from '../../support/s3-client.ts';
 import { controllerOf, untilHealthy } from '../failover/cluster-state.ts';
 import { Trial } from '../failover/trial.ts';
 
@@ -54,7 +55,8 @@ test('the release forms a cloud with two storage nodes, which is upgraded', asyn
   fs.mkdirSync(m(1).data, { recursive: true });
   const settings = { ...lightCloud, cloud: { devices: 1, partPower: 6 } };
   fs.writeFileSync(join(m(1).data, 'settings.yaml'), JSON.stringify(settings));
-  await released(m(1), `up --host ${m(1).address}`);
+  // The working tree's client of the control socket refuses so old a release.
+  const { s3: keys } = JSON.parse(await released(m(1), `up --json --host ${m(1).address}`));
   for (const node of [m(2), m(3)]) {
     const invitation = await released(m(1), `node add ${node.name} --zone 7${node.name[1]}`);
     const own = `--host ${node.address} ${node.deviceOptions.join(' ')}`;
@@ -62,7 +64,11 @@ test('the release forms a cloud with two storage nodes, which is upgraded', asyn
     await startNode(node, command);
   }
   await released(m(1), 'ring apply --replicas 3 --weight d2=100 --weight d3=70 --wait');
-  await trial.object(m(1), 'old', 'of the release');
+  const s3 = new S3Client(`http://${m(1).address}:8081`, keys);
+  await s3.send({ method: 'PUT', path: '/kept' });
+  const stored = await s3.send({ method: 'PUT', path: '/kept/old', body: 'of the release' });
+  s3.close();
+  expect(stored.status).toBe(200);
   await released(m(1), 'down');
   for (const node of [m(2), m(3)]) await stopNode(node);
   fs.appendFileSync(configOf(m(2)), 'settings: { cloud: { logLevel: debug } }\n');
