@@ -123,7 +123,12 @@ async function expectNothingLost(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const settings = { cloud: { workers: 4, workerIdleMs: 0 }, proxy: { httpWorkersMin: 0 } };
+  const settings = {
+    cloud: { workers: 4, workerIdleMs: 0 },
+    proxy: { httpWorkersMin: 0 },
+    // Otherwise a TCP client has no unflushed writes.
+    gateway: { writeThrough: 'never' },
+  };
   cloud = await startStorage('volume-workers', settings);
   const machine = new LoopbackMember(cloud);
   for (const at of [0, 1, 2, 3]) {
