@@ -54,8 +54,8 @@ export const doubling = `[[1]]${'.select($+$)'.repeat(30)}.len()`;
 const numbers = (count: number) => times(count, (index) => index);
 const yamlOf = (text: string) => `heat_template_version: ${version}\n${text}`;
 
-const values = /more than 2000000 values \(orchestration\.requestValuesMax\)/;
-const bytes = /more than 67108864 bytes \(orchestration\.requestBytesMax\)/;
+const values = /need more than 2000000 values/;
+const bytes = /need more than 67108864 bytes/;
 const resources = /Maximum resources per stack exceeded/;
 const deep = /nested more than 500 levels/;
 const longText = /is too long. Keep it within 4194304/;
@@ -192,7 +192,7 @@ const parameters: Readonly<Record<string, Oversized>> = {
       default: 'a'.repeat(19),
       constraints: times(3_000, (index) => ({ allowed_pattern: `(?=a)(?:(a+)+b${index}|a*)` })),
     }),
-    /of processor time \(orchestration\.requestProcessorMs\)|takes more than 200 ms/,
+    /need more than \d+ ms of processor time|takes more than 200 ms/,
   ),
   'pattern-states': parameter(
     () => ({
@@ -304,7 +304,7 @@ const documents: Readonly<Record<string, Oversized>> = {
       files: { e: `parameter_defaults:\n${times(20_000, (n) => `  p${n}: [1, 2]\n`).join('')}` },
       environment_files: times(100, () => 'e'),
     }),
-    /more than 300000 tokens|requestValuesMax/,
+    /more than 300000 tokens|need more than 2000000 values/,
   ),
   'large-yaml': template(
     () =>
