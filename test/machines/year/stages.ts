@@ -50,7 +50,7 @@ async function fill({ tenant, operator }: Site): Promise<void> {
   await operator.status('is full');
 }
 
-/** docs/operator/upgrade.md, which comes first because release 0.6 cannot grow a full store. */
+/** Follows docs/operator/upgrade.md. */
 async function upgrade({ machines, operator }: Site): Promise<void> {
   const backup = ['backup', 'create', join(machines.folder, 'pileus.backup')];
   await operator.type(backup, operator.desk, 'another long passphrase');
