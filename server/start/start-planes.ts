@@ -69,13 +69,17 @@ export async function startPlanes(
 
   // 2. NBD and the cluster port. Guests that the control plane starts need their disks.
   const { issuer } = parts;
-  if (!issuer.isDeferred) await listenForVolumes(plane, context, opened);
-  searchLostLogs(plane, context, opened);
-  if (only === 'all') {
+  const serveVolumes = async (): Promise<void> => {
+    await listenForVolumes(plane, context, opened);
+    if (only !== 'all') return;
+    // A stop goes in reverse order, so containers are frozen while their disks still answer.
     const { quiesceContainers } = await import('#compute-hooks/drivers/container/quiesce');
     const guests = () => (folder.files.existsSync(folder.root) ? guestsFolders(folder) : []);
     opened.defer(() => quiesceContainers(guests(), context.log));
-  } else if (supervisor !== undefined) {
+  };
+  if (!issuer.isDeferred) await serveVolumes();
+  searchLostLogs(plane, context, opened);
+  if (only !== 'all' && supervisor !== undefined) {
     // With servers, ISA-L comes with their packages.
     const stopping = new AbortController();
     installIsal(stopping.signal).catch((error: unknown) => context.log.warn(messageOf(error)));
@@ -117,7 +121,7 @@ export async function startPlanes(
   if (issuer.isDeferred) {
     await issuer.issue();
     await reloadAllCertificates(context);
-    await listenForVolumes(plane, context, opened);
+    await serveVolumes();
   }
   // Likewise, the control plane's services use these listeners.
   opened.defer(() => controlProcess.close());
