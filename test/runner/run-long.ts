@@ -1,5 +1,5 @@
 /**
- * `pileus test --long`: each file has its own vitest, keeper and log. Most of them mainly wait, so
+ * `pileus test --long`: each file has its own vitest, keeper and log. Many of them often wait, so
  * another file starts whenever the machine has been idle enough.
  */
 import * as fs from 'node:fs';
