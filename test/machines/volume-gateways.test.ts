@@ -50,7 +50,7 @@ function connect({ hostname, port, pathname }: URL) {
     output = '';
     child.stdin.write(`${command}\n`);
     await until(() => expect(output).toMatch(/ops\/sec|failed|can't/), { timeoutMs: 90_000 });
-    if (/failed|can't/.test(output)) throw new Error(`${command}: ${output}`);
+    expect(output).not.toMatch(/failed|can't/);
   };
 }
 
@@ -118,12 +118,9 @@ test.each<[string, string, Step, Step]>([
   } finally {
     await repair(victim);
   }
+  // The read makes the first client reconnect. The second client has superseded its old connection.
   await direct('read -P 3 2M 4k');
-  // The second client has superseded the first client's connection, if that has survived.
-  if (fault !== 'without power')
-    await expect(direct('write -P 9 2M 4k')).rejects.toThrow('Operation not permitted');
-  await connect(at(name))('write -P 4 3M 4k');
-  await relayed('read -P 3 2M 4k');
+  await direct('write -P 4 3M 4k');
   await relayed('read -P 4 3M 4k');
 });
 
