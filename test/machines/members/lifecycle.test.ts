@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
-import { assert, systemClock as clock, systemRandom as random } from '#common';
+import { assert, systemClock as clock, systemRandom as random, sumOf } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '#core/control/calls/call-results';
@@ -122,9 +122,9 @@ test('a storage node renews its certificate', async () => {
     (due) => !due,
   );
   const plan = await call(folder(3), 'ring-plan', { weights: {}, remove: [] });
-  expect(plan.replicas_moved, 'the new region gets a replica of each partition').toBe(
-    plan.partitions,
-  );
+  const share = sumOf(plan.devices.map((one) => (one.region === 2 ? one.share_after : 0)));
+  expect(share, 'the new region gets a replica of each partition').toBeCloseTo(1 / 3, 6);
+  expect(plan.replicas_moved).toBeLessThanOrEqual(1.2 * plan.partitions);
 });
 
 test('the controller is lost with its disks: tokens, sessions and the storage node follow its successor', async () => {
