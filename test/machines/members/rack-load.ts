@@ -84,7 +84,9 @@ export class StoredObjects {
 
 export async function volumeProbe(member: LoopbackMember): Promise<Probe> {
   const create = ['volume', 'create', '--name', 'probe', '--size', '64MiB', '--export', '--json'];
-  const { nbd } = JSON.parse(await member.pileus(...create));
+  const printed = new URL(JSON.parse(await member.pileus(...create)).nbd);
+  // The printed address is that of the controller, which may be among the members that are lost.
+  const nbd = Object.assign(printed, { port: new URL(member.url('nbd')).port }).href;
   const blockOf = (n: number) => bodyOf(`block-${n}`, 4096);
   return new Probe({
     name: 'NBD',
