@@ -169,7 +169,7 @@ describe('ESXi (vcsim)', () => {
   test('the disk is copied once, and a port group serves one server', async () => {
     const driver = await openDriver(settings);
     const content = Buffer.alloc(2 ** 20, 'root disk');
-    fs.writeFileSync(join(scratch, 'disk5'), content);
+    fs.writeFileSync(join(scratch, 'disk1'), content);
     const ports = [
       {
         id: idOf(9),
@@ -180,7 +180,7 @@ describe('ESXi (vcsim)', () => {
         enter: [],
       },
     ];
-    const spec = { ...specOf(9, [await disks.disk(5)]), ports };
+    const spec = { ...specOf(9, [await disks.disk(1)]), ports };
     const flat = join(vcsim.datastore, spec.id, 'disk0-flat.vmdk');
     await driver.start(spec, never);
     expect(fs.readFileSync(flat).equals(content)).toBe(true);
