@@ -62,6 +62,12 @@ test.each(['dns', 'router'])('a failure of the %s guard skips no other step', as
   });
 });
 
+test("a failure of the switch's upkeep skips no guard", async () => {
+  const { check } = await openHost();
+  vi.spyOn(SwitchUpkeep.prototype, 'check').mockRejectedValue(new Error('no iptables'));
+  expect(await check()).toEqual({ ran: ['dns', 'router', 'tunnel'], problem: 'no iptables' });
+});
+
 test.each(['dns', 'router'])('the %s guard is a problem until it succeeds', async (guard) => {
   const { check, pass } = await openHost([]);
   await pass(29);

@@ -130,30 +130,30 @@ export class LocalHost implements ManagedHost {
 
   private async check(): Promise<string[]> {
     const started = await this.host.ensure();
-    // Before the first port is plugged, removes the taps that a killed process left half plugged.
-    if (!this.swept) await removeStrayTaps(this.host);
-    this.swept = true;
-    const repaired = await this.upkeep.check();
+    // The steps are independent, so a step that keeps failing must not leave guests unguarded.
+    const failures: unknown[] = [];
+    const attempt = <T>(step: () => Promise<T>): Promise<T | undefined> =>
+      step().catch((error: unknown) => void failures.push(error));
+    await attempt(async () => {
+      // Before the first port is plugged, removes the taps that a killed process left half plugged.
+      if (!this.swept) await removeStrayTaps(this.host);
+      this.swept = true;
+    });
+    const repaired = (await attempt(() => this.upkeep.check())) ?? 0;
     if (repaired > 0)
       this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
     const { life } = this.host;
     const isNew = life !== this.settledIn || repaired > 0;
     // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
-    const settle = async (): Promise<void> => {
+    await attempt(() => this.dnsGuard.check(isNew));
+    await attempt(() => this.guard.check(isNew));
+    await attempt(async () => {
       await this.meshes?.check(isNew);
       if (isNew) await this.outside.renew();
       this.settledIn = life;
-    };
-    // The steps are independent, so one that keeps failing must not leave guests without a guard.
-    const failures: unknown[] = [];
-    for (const step of [
-      () => this.dnsGuard.check(isNew),
-      () => this.guard.check(isNew),
-      settle,
-      () => this.tunnelAddress.check(this.peers),
-    ])
-      await step().catch((error: unknown) => failures.push(error));
+    });
+    await attempt(() => this.tunnelAddress.check(this.peers));
     this.repaired += repaired;
     if (isNew) this.renewals++;
     if (failures.length > 0) throw failures[0];
