@@ -107,6 +107,11 @@ test.each<[string, string, Step, Step]>([
   await direct('write -P 1 0 4k');
   const relayed = connect(at('m2'));
   await relayed('write -P 2 1M 4k');
+  // This volume keeps its writer, and a reader makes another member take it over.
+  const other = await createVolume(`${fault}, one writer`);
+  const writer = connect(other(name));
+  await writer('write -P 5 0 4k');
+  const reader = connect(other('m2'));
   await fail(victim);
   const failedMs = performance.now();
   try {
@@ -115,9 +120,12 @@ test.each<[string, string, Step, Step]>([
     console.log(`holder ${fault}: writes paused for ${pauseMs} ms`);
     await relayed('read -P 1 0 4k');
     await relayed('read -P 2 1M 4k');
+    await reader('read -P 5 0 4k');
   } finally {
     await repair(victim);
   }
+  await writer('write -P 6 1M 4k');
+  await reader('read -P 6 1M 4k');
   // The read makes the first client reconnect. The second client has superseded its old connection.
   await direct('read -P 3 2M 4k');
   await direct('write -P 4 3M 4k');
