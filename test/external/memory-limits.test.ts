@@ -16,7 +16,8 @@ import { startLimited } from '../support/memory/limited-cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 
 const mib = 2 ** 20;
-const limitsMib = (process.env.PILEUS_TEST_LIMITS_MIB ?? '256,512,1024').split(',').map(Number);
+/** 896 MiB is the smallest limit with V8's usual flags. */
+const limitsMib = (process.env.PILEUS_TEST_LIMITS_MIB ?? '256,512,896').split(',').map(Number);
 const [downloads, uploads, rounds] = [5_000, 1_000, 100];
 const body = systemRandom.bytes(16 * mib);
 const uploadBytes = 4 * mib;
