@@ -1,15 +1,15 @@
-/** The checks of a host, with a switch that runs and tools that can fail. */
+/** The supervision of a host, with a switch that runs and tools that can fail. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { silentLogger, VirtualClock } from '#common';
+import { messageOf, noObservers, silentLogger, VirtualClock } from '#common';
 import { launchToolsWith } from './commands.ts';
+import { OvsDaemon } from './daemon.ts';
 import { noExternalAddresses } from './flows/external-traffic.ts';
 import { LocalHost } from './managed-host.ts';
+import { Supervision } from './supervision.ts';
 import { HostSwitch } from './switch.ts';
-import { TunnelAddress } from './tunnel-address.ts';
-import { SwitchUpkeep } from './upkeep.ts';
 
 /** By default it has a guest with port security, on a network without DHCP. */
 async function openHost(guarded = ['fa:16:3e:00:00:01']) {
@@ -19,66 +19,99 @@ async function openHost(guarded = ['fa:16:3e:00:00:01']) {
     vi.restoreAllMocks();
     fs.rmSync(folder, { recursive: true });
   });
-  vi.spyOn(HostSwitch.prototype, 'ensure').mockResolvedValue([]);
-  vi.spyOn(HostSwitch.prototype, 'configure').mockResolvedValue('');
+  const pid = vi.spyOn(OvsDaemon.prototype, 'pid', 'get').mockReturnValue(1);
+  const setUp = vi.spyOn(HostSwitch.prototype, 'ensure').mockResolvedValue([]);
+  const firewall = vi.spyOn(HostSwitch.prototype, 'restoreFirewall').mockResolvedValue(0);
+  vi.spyOn(HostSwitch.prototype, 'configure').mockResolvedValue('{"data":[]}');
+  vi.spyOn(HostSwitch.prototype, 'bridges', 'get').mockReturnValue([]);
   vi.spyOn(HostSwitch.prototype, 'map').mockResolvedValue();
-  vi.spyOn(SwitchUpkeep.prototype, 'check').mockResolvedValue(0);
-  let [ran, failing] = [[] as string[], ''];
-  vi.spyOn(TunnelAddress.prototype, 'check').mockImplementation(async () => {
-    ran.push('tunnel');
-  });
+  let [ran, problems, failing] = [[] as string[], [] as string[], ''];
   launchToolsWith(async ({ command }) => {
     const line = command.join(' ');
     const step = line.includes('tp_src=53') ? 'dns' : line.includes('/guard.flows') && 'router';
     if (step) ran.push(step);
     return { stdout: '', stderr: '', ...(step === failing && { failure: step }) };
   });
+  const shared = { clock: new VirtualClock(), log: silentLogger };
   const host = new LocalHost({
-    ...{ folder, hostname: 'h', tag: 'test', central: join(folder, 'south.sock') },
-    ...{ clock: new VirtualClock(), log: silentLogger },
+    ...{ ...shared, folder, hostname: 'h', tag: 'test', central: join(folder, 'south.sock') },
     handler: () => undefined,
     whoIs: async () => undefined,
   });
-  const outside = noExternalAddresses;
-  await host.applyState({ overlays: [], peers: [], places: [], guarded, outside });
-  /** Returns the steps that one check has run, and its problem. */
-  async function check(fails = '') {
-    [ran, failing] = [[], fails];
-    const [{ status }] = await Promise.allSettled([host.ensure()]);
-    expect(status === 'rejected').toBe(host.problem !== undefined);
-    return { ran: ran.toSorted(), problem: host.problem };
-  }
-  const pass = async (checks: number) => {
-    for (let done = 0; done < checks; done++) await check();
+  const guard = (macs: string[], fails = '') => {
+    failing = fails;
+    const outside = noExternalAddresses;
+    return host.applyState({ overlays: [], peers: [], places: [], guarded: macs, outside });
   };
-  return { check, pass };
+  await guard(guarded);
+  const supervision = new Supervision({
+    ...{ ...shared, observers: noObservers, everyMs: 1000, onChecked: () => {} },
+    failed: (error) => problems.push(messageOf(error)),
+  });
+  for (const part of host.parts) supervision.watch(part);
+  /** Returns the guards that have run within a second, and the failures. */
+  async function second(fails = '') {
+    [ran, problems, failing] = [[], [], fails];
+    await shared.clock.advance(1000);
+    return { ran: ran.toSorted(), problems };
+  }
+  const pass = async (seconds: number) => {
+    for (let done = 0; done < seconds; done++) await second();
+  };
+  const flows = () => fs.readFileSync(join(folder, 'guard.flows'), 'utf8');
+  return { host, second, pass, guard, flows, pid, setUp, firewall };
 }
 
-test.each(['dns', 'router'])('a failure of the %s guard skips no other step', async (guard) => {
-  const { check } = await openHost();
-  expect(await check(guard)).toEqual({
-    ran: ['dns', 'router', 'tunnel'],
-    problem: expect.stringContaining(`failed: ${guard}`),
+test.each(['dns', 'router'])('a failure of the %s guard does not skip the other', async (guard) => {
+  const { second } = await openHost();
+  expect(await second(guard)).toEqual({
+    ran: ['dns', 'router'],
+    problems: [expect.stringContaining(`failed: ${guard}`)],
   });
 });
 
-test("a failure of the switch's upkeep skips no guard", async () => {
-  const { check } = await openHost();
-  vi.spyOn(SwitchUpkeep.prototype, 'check').mockRejectedValue(new Error('no iptables'));
-  expect(await check()).toEqual({ ran: ['dns', 'router', 'tunnel'], problem: 'no iptables' });
+test.each([
+  ['fails', () => Promise.reject(new Error('no nft'))],
+  ['hangs', () => new Promise<never>(() => {})],
+])("the guards return after a restart although the switch's setup %s", async (_, fault) => {
+  const { second, pass, pid, setUp } = await openHost([]);
+  await pass(11);
+  setUp.mockImplementation(fault);
+  expect((await second()).ran).toEqual([]);
+  pid.mockReturnValue(2);
+  expect((await second()).ran).toEqual(['dns', 'router']);
+});
+
+test('a firewall that cannot be restored is a problem until it has been', async () => {
+  const { host, second, firewall } = await openHost();
+  firewall.mockRejectedValue(new Error('no nft'));
+  for (let checks = 0; checks < 6; checks++) {
+    expect(await second()).toEqual({ ran: ['dns', 'router'], problems: ['no nft'] });
+    expect(host.problem).toBe('no nft');
+  }
+  firewall.mockResolvedValue(0);
+  expect([(await second()).problems, host.problem]).toEqual([[], undefined]);
 });
 
 test.each(['dns', 'router'])('the %s guard is a problem until it succeeds', async (guard) => {
-  const { check, pass } = await openHost([]);
+  const { second, pass } = await openHost([]);
   await pass(29);
-  expect((await check(guard)).problem).toContain(guard);
-  expect((await check(guard)).problem).toContain(guard);
-  expect(await check()).toEqual({ ran: [guard, 'tunnel'], problem: undefined });
-  expect((await check()).ran).toEqual(['tunnel']);
+  expect((await second(guard)).problems).toHaveLength(1);
+  expect((await second(guard)).problems).toHaveLength(1);
+  expect(await second()).toEqual({ ran: [guard], problems: [] });
+  expect((await second()).ran).toEqual([]);
+});
+
+test('a guest whose guard could not be set gets it at the next check', async () => {
+  const { second, pass, guard, flows } = await openHost([]);
+  await pass(11);
+  await expect(guard(['fa:16:3e:00:00:02'], 'router')).rejects.toThrow('ovs-ofctl failed: router');
+  expect((await second()).ran).toContain('router');
+  expect(flows()).toContain('fa:16:3e:00:00:02');
 });
 
 test("a host whose guests have no DHCP looks for OVN's DNS flow at each check", async () => {
-  const { check, pass } = await openHost();
+  const { second, pass } = await openHost();
   await pass(10);
-  expect((await check()).ran).toEqual(['dns', 'tunnel']);
+  expect((await second()).ran).toEqual(['dns']);
 });

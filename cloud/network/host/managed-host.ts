@@ -7,6 +7,7 @@ import {
   ExternalTrafficCounter,
   type TrafficCount,
 } from './flows/external-traffic.ts';
+import { supervisedGuard } from './flows/guard-flows.ts';
 import { RouterGuard } from './flows/router-guard.ts';
 import type { InstanceParts } from './functions/instance.ts';
 import { LocalFunctions, removeFunctions } from './functions/local-functions.ts';
@@ -130,7 +131,7 @@ export class LocalHost implements ManagedHost {
 
   private async check(): Promise<string[]> {
     const started = await this.host.ensure();
-    // The steps are independent, so a step that keeps failing must not leave guests unguarded.
+    // The steps are independent, so a step that keeps failing must not hold up the others.
     const failures: unknown[] = [];
     const attempt = <T>(step: () => Promise<T>): Promise<T | undefined> =>
       step().catch((error: unknown) => void failures.push(error));
@@ -146,8 +147,6 @@ export class LocalHost implements ManagedHost {
     const isNew = life !== this.settledIn || repaired > 0;
     // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
-    await attempt(() => this.dnsGuard.check(isNew));
-    await attempt(() => this.guard.check(isNew));
     await attempt(async () => {
       await this.meshes?.check(isNew);
       if (isNew) await this.outside.renew();
@@ -161,7 +160,8 @@ export class LocalHost implements ManagedHost {
   }
 
   get parts(): readonly Supervised[] {
-    return [{ ensure: () => this.host.revive() }, this];
+    const guards = [this.dnsGuard, this.guard].map((guard) => supervisedGuard(this.host, guard));
+    return [{ ensure: () => this.host.revive() }, this, ...guards];
   }
 
   /** Gives the host a tunnel address, because other hosts are joining. */

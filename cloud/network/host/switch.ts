@@ -232,7 +232,7 @@ export class HostSwitch {
 
   /** Changes whenever flows and overlays may have been lost. */
   get life(): string {
-    return `${this.setUps} ${this.daemons.at(-1)?.pid}`;
+    return `${this.setUps} ${this.daemons.map(({ pid }) => pid)}`;
   }
 
   /** Maps the bridges of GRE and VXLAN networks, which OVN treats as physical networks. */

@@ -17,9 +17,14 @@ export class SwitchUpkeep {
     this.host = host;
   }
 
-  /** Returns the number of repairs. */
+  /** Returns the number of repairs. A failure stays due, so the next check cannot hide it. */
   async check(): Promise<number> {
-    if (this.checks++ % checksBetween !== 0) return 0;
+    const repaired = this.checks % checksBetween === 0 ? await this.restore() : 0;
+    this.checks++;
+    return repaired;
+  }
+
+  private async restore(): Promise<number> {
     const rules = await this.host.restoreFirewall();
     // Read first: settings and ports that are added during the query must not count as lost.
     const { controllerSettings } = this.host;

@@ -10,7 +10,7 @@
 import { dnsPort, dnsSubstitutePort } from '../../ovn/naming.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
-import { changeFlows, GuardSchedule, integrationBridgeOf } from './guard-flows.ts';
+import { changeFlows, type Guard, integrationBridgeOf } from './guard-flows.ts';
 
 const cookie = '0x70696d';
 const bypassPriority = 34_000;
@@ -18,11 +18,10 @@ const bypassPriority = 34_000;
 const loopback = 'reg10[0]';
 /** No OVN with the flaw uses this flag. */
 const mark = 'reg10[27]';
-const checksBetween = 10;
 
-export class DnsGuard {
+export class DnsGuard implements Guard {
+  readonly checksBetween = 10;
   private readonly host: HostSwitch;
-  private readonly schedule = new GuardSchedule(checksBetween, () => this.apply());
   /** Until the bridge has OVN's flow, flawed or not, a host with guests always looks for it. */
   private hasBypass = false;
   hasGuests = false;
@@ -31,11 +30,11 @@ export class DnsGuard {
     this.host = host;
   }
 
-  check(started: boolean): Promise<void> {
-    return this.schedule.check({ started, isUrgent: this.hasGuests && !this.hasBypass });
+  get isUrgent(): boolean {
+    return this.hasGuests && !this.hasBypass;
   }
 
-  private async apply(): Promise<void> {
+  async apply(): Promise<void> {
     const dump = await dumpFlows(integrationBridgeOf(this.host));
     const changes = planDnsGuard(dump);
     if (changes.length > 0) await changeFlows(this.host, 'dns-guard.flows', changes);

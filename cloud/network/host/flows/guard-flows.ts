@@ -5,31 +5,36 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../commands.ts';
+import type { Supervised } from '../supervision.ts';
 import type { HostSwitch } from '../switch.ts';
 
 /** There is one check per second. */
 const checksAfterStart = 10;
 
-export class GuardSchedule {
-  private readonly checksBetween: number;
-  private readonly apply: () => Promise<void>;
-  private checks = 0;
-  private unsettled = 0;
+export interface Guard {
+  readonly checksBetween: number;
+  readonly isUrgent?: boolean;
+  apply(): Promise<void>;
+}
 
-  constructor(checksBetween: number, apply: () => Promise<void>) {
-    this.checksBetween = checksBetween;
-    this.apply = apply;
-  }
-
-  /** A failure is due again at the next check, which therefore cannot report a false success. */
-  async check({ started, isUrgent = false }: { started: boolean; isUrgent?: boolean }) {
-    if (started) this.unsettled = checksAfterStart;
-    this.checks++;
-    if (isUrgent || this.checks % this.checksBetween === 0) this.unsettled ||= 1;
-    if (this.unsettled === 0) return;
-    await this.apply();
-    this.unsettled--;
-  }
+/** Needs only a running switch, so no other work of the host can keep a guard's flows out. */
+export function supervisedGuard(host: HostSwitch, guard: Guard): Supervised {
+  let [checks, due, appliedIn] = [0, 0, ''];
+  return {
+    async ensure() {
+      if (!host.isSwitching) return [];
+      const { life } = host;
+      if (life !== appliedIn) due = checksAfterStart;
+      appliedIn = life;
+      checks++;
+      if (guard.isUrgent === true || checks % guard.checksBetween === 0) due ||= 1;
+      if (due === 0) return [];
+      // A failure stays due, so the next check cannot report a false success.
+      await guard.apply();
+      due--;
+      return [];
+    },
+  };
 }
 
 export const integrationBridgeOf = ({ options, names }: HostSwitch): string =>

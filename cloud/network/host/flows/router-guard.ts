@@ -2,39 +2,44 @@
  * Drops router advertisements from guests, with flows in the integration bridge: OVN admits them
  * before any of our ACLs.
  */
+import { KeyedLocks } from '#common';
 import type { Model } from '../../ovn/model.ts';
 import type { HostSwitch } from '../switch.ts';
-import { changeFlows, GuardSchedule } from './guard-flows.ts';
+import { changeFlows, type Guard } from './guard-flows.ts';
 
 const cookie = '0x70696c';
-const checksBetween = 30;
 
-export class RouterGuard {
+export class RouterGuard implements Guard {
+  readonly checksBetween = 30;
   private readonly host: HostSwitch;
+  private readonly locks = new KeyedLocks();
   private desired: readonly string[] | undefined;
-  private readonly schedule = new GuardSchedule(checksBetween, async () => {
-    if (this.desired !== undefined) await this.apply(this.desired);
-  });
+  private applied: string | undefined;
 
   constructor(host: HostSwitch) {
     this.host = host;
   }
 
+  get isUrgent(): boolean {
+    return this.desired?.join() !== this.applied;
+  }
+
   /** Replaces the list of MAC addresses that may not send router advertisements. */
   async ensure(macs: readonly string[]): Promise<void> {
-    if (this.desired?.join() === macs.join()) return;
-    await this.apply(macs);
     this.desired = macs;
+    if (this.isUrgent) await this.apply();
   }
 
-  check(started: boolean): Promise<void> {
-    return this.schedule.check({ started });
-  }
-
-  private apply(macs: readonly string[]): Promise<void> {
-    const flow = `add cookie=${cookie},table=0,priority=65535,icmp6,icmp_type=134`;
-    const lines = macs.map((mac) => `${flow},dl_src=${mac},actions=drop`);
-    return changeFlows(this.host, 'guard.flows', [`delete cookie=${cookie}/-1`, ...lines]);
+  /** Calls run in order, so that an older list cannot replace a newer one. */
+  apply(): Promise<void> {
+    return this.locks.within(cookie, async () => {
+      const macs = this.desired;
+      if (macs === undefined) return;
+      const flow = `add cookie=${cookie},table=0,priority=65535,icmp6,icmp_type=134`;
+      const lines = macs.map((mac) => `${flow},dl_src=${mac},actions=drop`);
+      await changeFlows(this.host, 'guard.flows', [`delete cookie=${cookie}/-1`, ...lines]);
+      this.applied = macs.join();
+    });
   }
 }
 
