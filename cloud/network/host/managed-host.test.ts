@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { messageOf, noObservers, silentLogger, VirtualClock } from '#common';
+
 import { launchToolsWith } from './commands.ts';
 import { OvsDaemon } from './daemon.ts';
 import { noExternalAddresses } from './flows/external-traffic.ts';
@@ -105,7 +106,8 @@ test.each(['dns', 'router'])('the %s guard is a problem until it succeeds', asyn
 test('a guest whose guard could not be set gets it at the next check', async () => {
   const { second, pass, guard, flows } = await openHost([]);
   await pass(11);
-  await expect(guard(['fa:16:3e:00:00:02'], 'router')).rejects.toThrow('ovs-ofctl failed: router');
+  const guarding = guard(['fa:16:3e:00:00:02'], 'router');
+  await expect(guarding).rejects.toThrow(withCode('network-tool-failed'));
   expect((await second()).ran).toContain('router');
   expect(flows()).toContain('fa:16:3e:00:00:02');
 });
