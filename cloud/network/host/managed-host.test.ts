@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { messageOf, noObservers, silentLogger, VirtualClock } from '#common';
-
+import { withCode } from '#common/testing/failures';
 import { launchToolsWith } from './commands.ts';
 import { OvsDaemon } from './daemon.ts';
 import { noExternalAddresses } from './flows/external-traffic.ts';
@@ -83,24 +83,34 @@ test.each([
   expect((await second()).ran).toEqual(['dns', 'router']);
 });
 
-test('a firewall that cannot be restored is a problem until it has been', async () => {
+test('a firewall that cannot be restored is a problem, and does not prevent a start', async () => {
   const { host, second, firewall } = await openHost();
   firewall.mockRejectedValue(new Error('no nft'));
   for (let checks = 0; checks < 6; checks++) {
     expect(await second()).toEqual({ ran: ['dns', 'router'], problems: ['no nft'] });
-    expect(host.problem).toBe('no nft');
+    expect([await host.ensure(), host.problem]).toEqual([[], 'no nft']);
   }
   firewall.mockResolvedValue(0);
   expect([(await second()).problems, host.problem]).toEqual([[], undefined]);
 });
 
 test.each(['dns', 'router'])('the %s guard is a problem until it succeeds', async (guard) => {
-  const { second, pass } = await openHost([]);
+  const { host, second, pass } = await openHost([]);
   await pass(29);
   expect((await second(guard)).problems).toHaveLength(1);
   expect((await second(guard)).problems).toHaveLength(1);
+  expect(host.problem).toContain(guard);
   expect(await second()).toEqual({ ran: [guard], problems: [] });
+  expect(host.problem).toBeUndefined();
   expect((await second()).ran).toEqual([]);
+});
+
+test('the guards return after a repair', async () => {
+  const { second, pass, firewall } = await openHost([]);
+  await pass(15);
+  firewall.mockResolvedValueOnce(1);
+  await second();
+  expect((await second()).ran).toEqual(['dns', 'router']);
 });
 
 test('a guest whose guard could not be set gets it at the next check', async () => {

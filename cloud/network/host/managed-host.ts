@@ -1,6 +1,6 @@
 /** The backend's interface to a local or remote host, and its local implementation. */
 
-import { type Logger, messageOf } from '#common';
+import { KeyedLocks, type Logger, messageOf } from '#common';
 import { DnsGuard } from './flows/dns-guard.ts';
 import {
   type ExternalAddresses,
@@ -90,7 +90,10 @@ export class LocalHost implements ManagedHost {
   repaired = 0;
   /** Incremented when the applied state may have been lost, and must be applied again. */
   renewals = 0;
-  problem: string | undefined;
+  /** The last failure of each part that has not succeeded since. */
+  private readonly problems = new Map<string, string>();
+  /** The check and the upkeep must not set up the switch at once. */
+  private readonly locks = new KeyedLocks();
 
   constructor(parts: LocalHostParts) {
     const { handler, whoIs, log, clock, install, kinds } = parts;
@@ -118,50 +121,63 @@ export class LocalHost implements ManagedHost {
     return this.tunnelAddress.silent;
   }
 
-  async ensure(): Promise<string[]> {
+  get problem(): string | undefined {
+    return this.problems.size === 0 ? undefined : [...new Set(this.problems.values())].join('; ');
+  }
+
+  /** A start needs only this part. The others report their failures, but refuse nothing. */
+  ensure(): Promise<readonly string[]> {
+    return this.recorded('switch', () => this.locks.within('switch', () => this.check()));
+  }
+
+  get parts(): readonly Supervised[] {
+    const upkeep = { ensure: () => this.locks.within('switch', () => this.repair()) };
+    const dns = supervisedGuard(this.host, this.dnsGuard);
+    const router = supervisedGuard(this.host, this.guard);
+    const others = Object.entries({ upkeep, dns, router }).map(([name, part]) => ({
+      ensure: () => this.recorded(name, () => part.ensure()),
+    }));
+    return [{ ensure: () => this.host.revive() }, this, ...others];
+  }
+
+  private async recorded(part: string, work: Supervised['ensure']): Promise<readonly string[]> {
     try {
-      const started = await this.check();
-      this.problem = undefined;
+      const started = await work();
+      this.problems.delete(part);
       return started;
     } catch (error) {
-      this.problem = messageOf(error);
+      this.problems.set(part, messageOf(error));
       throw error;
     }
   }
 
   private async check(): Promise<string[]> {
     const started = await this.host.ensure();
-    // The steps are independent, so a step that keeps failing must not hold up the others.
-    const failures: unknown[] = [];
-    const attempt = <T>(step: () => Promise<T>): Promise<T | undefined> =>
-      step().catch((error: unknown) => void failures.push(error));
-    await attempt(async () => {
-      // Before the first port is plugged, removes the taps that a killed process left half plugged.
-      if (!this.swept) await removeStrayTaps(this.host);
-      this.swept = true;
-    });
-    const repaired = (await attempt(() => this.upkeep.check())) ?? 0;
-    if (repaired > 0)
-      this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
+    // Before the first port is plugged, removes the taps that a killed process left half plugged.
+    if (!this.swept) await removeStrayTaps(this.host);
+    this.swept = true;
     const { life } = this.host;
-    const isNew = life !== this.settledIn || repaired > 0;
-    // A new database has no overlay bridges.
-    if (isNew) this.overlaid = undefined;
-    await attempt(async () => {
-      await this.meshes?.check(isNew);
-      if (isNew) await this.outside.renew();
-      this.settledIn = life;
-    });
-    await attempt(() => this.tunnelAddress.check(this.peers));
-    this.repaired += repaired;
-    if (isNew) this.renewals++;
-    if (failures.length > 0) throw failures[0];
+    const isNew = life !== this.settledIn;
+    if (isNew) {
+      // A new database has no overlay bridges.
+      this.overlaid = undefined;
+      this.renewals++;
+    }
+    await this.meshes?.check(isNew);
+    if (isNew) await this.outside.renew();
+    this.settledIn = life;
+    await this.tunnelAddress.check(this.peers);
     return started;
   }
 
-  get parts(): readonly Supervised[] {
-    const guards = [this.dnsGuard, this.guard].map((guard) => supervisedGuard(this.host, guard));
-    return [{ ensure: () => this.host.revive() }, this, ...guards];
+  private async repair(): Promise<string[]> {
+    const repaired = this.host.isSwitching ? await this.upkeep.check() : 0;
+    if (repaired > 0) {
+      this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
+      this.host.changes++;
+    }
+    this.repaired += repaired;
+    return [];
   }
 
   /** Gives the host a tunnel address, because other hosts are joining. */

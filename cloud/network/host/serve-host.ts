@@ -87,9 +87,8 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
     calls: {
       'network-ensure': async () => {
         await parts.prepare();
-        const started = await ensure();
-        supervise();
-        return started;
+        // Guests of an adopted switch need their guards even if its setup fails.
+        return await ensure().finally(supervise);
       },
       'network-arrange': (args) => {
         arranged = readCall(DesiredHostStateShape, args);

@@ -89,7 +89,8 @@ export class HostSwitch {
   controllerSettings: ReadonlyMap<string, string> = new Map();
   /** Identifies the switch processes that were last set up; undefined before the first setup. */
   private setUpIn: string | undefined;
-  private setUps = 0;
+  /** The number of setups and repairs. */
+  changes = 0;
   private chosenDatapath: Datapath | undefined;
   private readonly filter: GatewayFirewall;
   configuredAddress: string | undefined;
@@ -212,7 +213,7 @@ export class HostSwitch {
     await this.writeSettings();
     await this.addUplink();
     await this.setExternalAddress(externalAddress);
-    this.setUps++;
+    this.changes++;
   }
 
   /**
@@ -232,7 +233,7 @@ export class HostSwitch {
 
   /** Changes whenever flows and overlays may have been lost. */
   get life(): string {
-    return `${this.setUps} ${this.daemons.map(({ pid }) => pid)}`;
+    return `${this.changes} ${this.daemons.map(({ pid }) => pid)}`;
   }
 
   /** Maps the bridges of GRE and VXLAN networks, which OVN treats as physical networks. */
