@@ -83,7 +83,7 @@ test.each([
   expect((await second()).ran).toEqual(['dns', 'router']);
 });
 
-test('a firewall that cannot be restored is a problem, and does not prevent a start', async () => {
+test('a firewall that cannot be restored is a problem, which does not fail `ensure`', async () => {
   const { host, second, firewall } = await openHost();
   firewall.mockRejectedValue(new Error('no nft'));
   for (let checks = 0; checks < 6; checks++) {

@@ -7,7 +7,7 @@ import {
   ExternalTrafficCounter,
   type TrafficCount,
 } from './flows/external-traffic.ts';
-import { supervisedGuard } from './flows/guard-flows.ts';
+import { scheduleGuard } from './flows/guard-flows.ts';
 import { RouterGuard } from './flows/router-guard.ts';
 import type { InstanceParts } from './functions/instance.ts';
 import { LocalFunctions, removeFunctions } from './functions/local-functions.ts';
@@ -83,8 +83,9 @@ export class LocalHost implements ManagedHost {
   private overlaid: string | undefined;
   private arranging: Promise<void> | undefined;
   private swept = false;
-  /** The switch's `life` when the meshes and the traffic counters were last restored. */
+  /** The generations in which the meshes and the traffic counters were last restored. */
   private settledIn = '';
+  private countedIn = '';
   private readonly log: Logger;
   /** Bridges, ports, settings and firewall rules that were restored. */
   repaired = 0;
@@ -92,7 +93,7 @@ export class LocalHost implements ManagedHost {
   renewals = 0;
   /** The last failure of each part that has not succeeded since. */
   private readonly problems = new Map<string, string>();
-  /** The check and the upkeep must not set up the switch at once. */
+  /** Two parts must not configure the switch at once. */
   private readonly locks = new KeyedLocks();
 
   constructor(parts: LocalHostParts) {
@@ -125,26 +126,40 @@ export class LocalHost implements ManagedHost {
     return this.problems.size === 0 ? undefined : [...new Set(this.problems.values())].join('; ');
   }
 
-  /** A start needs only this part. The others report their failures, but refuse nothing. */
+  /** A start needs only this part. */
   ensure(): Promise<readonly string[]> {
     return this.recorded('switch', () => this.locks.within('switch', () => this.check()));
   }
 
+  /** Each has a timer of its own, so that a part that fails holds up no other. */
   get parts(): readonly Supervised[] {
-    const upkeep = { ensure: () => this.locks.within('switch', () => this.repair()) };
-    const dns = supervisedGuard(this.host, this.dnsGuard);
-    const router = supervisedGuard(this.host, this.guard);
-    const others = Object.entries({ upkeep, dns, router }).map(([name, part]) => ({
-      ensure: () => this.recorded(name, () => part.ensure()),
+    const locked = (work: () => Promise<void>) => () => this.locks.within('switch', work);
+    const checks: Record<string, () => Promise<void>> = {
+      upkeep: locked(() => this.repair()),
+      counters: locked(() => this.renewCounters()),
+      tunnel: locked(() => this.tunnelAddress.check(this.peers)),
+      dns: scheduleGuard(this.dnsGuard, () => this.generation),
+      router: scheduleGuard(this.guard, () => this.generation),
+    };
+    const others = Object.entries(checks).map(([name, check]) => ({
+      ensure: async () => {
+        if (this.host.isSwitching) await this.recorded(name, check);
+        return [];
+      },
     }));
     return [{ ensure: () => this.host.revive() }, this, ...others];
   }
 
-  private async recorded(part: string, work: Supervised['ensure']): Promise<readonly string[]> {
+  /** Changes whenever the switch may have lost flows, also if its setup fails. */
+  private get generation(): string {
+    return String([this.host.life, this.repaired, ...this.host.daemons.map(({ pid }) => pid)]);
+  }
+
+  private async recorded<T>(part: string, work: () => Promise<T>): Promise<T> {
     try {
-      const started = await work();
+      const result = await work();
       this.problems.delete(part);
-      return started;
+      return result;
     } catch (error) {
       this.problems.set(part, messageOf(error));
       throw error;
@@ -156,28 +171,29 @@ export class LocalHost implements ManagedHost {
     // Before the first port is plugged, removes the taps that a killed process left half plugged.
     if (!this.swept) await removeStrayTaps(this.host);
     this.swept = true;
-    const { life } = this.host;
-    const isNew = life !== this.settledIn;
+    const { generation } = this;
+    const isNew = generation !== this.settledIn;
     if (isNew) {
       // A new database has no overlay bridges.
       this.overlaid = undefined;
       this.renewals++;
     }
     await this.meshes?.check(isNew);
-    if (isNew) await this.outside.renew();
-    this.settledIn = life;
-    await this.tunnelAddress.check(this.peers);
+    this.settledIn = generation;
     return started;
   }
 
-  private async repair(): Promise<string[]> {
-    const repaired = this.host.isSwitching ? await this.upkeep.check() : 0;
-    if (repaired > 0) {
+  private async repair(): Promise<void> {
+    const repaired = await this.upkeep.check();
+    if (repaired > 0)
       this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
-      this.host.changes++;
-    }
     this.repaired += repaired;
-    return [];
+  }
+
+  private async renewCounters(): Promise<void> {
+    const { generation } = this;
+    if (generation !== this.countedIn) await this.outside.renew();
+    this.countedIn = generation;
   }
 
   /** Gives the host a tunnel address, because other hosts are joining. */

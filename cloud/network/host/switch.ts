@@ -89,8 +89,7 @@ export class HostSwitch {
   controllerSettings: ReadonlyMap<string, string> = new Map();
   /** Identifies the switch processes that were last set up; undefined before the first setup. */
   private setUpIn: string | undefined;
-  /** The number of setups and repairs. */
-  changes = 0;
+  private setUps = 0;
   private chosenDatapath: Datapath | undefined;
   private readonly filter: GatewayFirewall;
   configuredAddress: string | undefined;
@@ -213,7 +212,7 @@ export class HostSwitch {
     await this.writeSettings();
     await this.addUplink();
     await this.setExternalAddress(externalAddress);
-    this.changes++;
+    this.setUps++;
   }
 
   /**
@@ -233,7 +232,7 @@ export class HostSwitch {
 
   /** Changes whenever flows and overlays may have been lost. */
   get life(): string {
-    return `${this.changes} ${this.daemons.map(({ pid }) => pid)}`;
+    return `${this.setUps} ${this.daemons.at(-1)?.pid}`;
   }
 
   /** Maps the bridges of GRE and VXLAN networks, which OVN treats as physical networks. */

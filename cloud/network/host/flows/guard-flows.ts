@@ -5,7 +5,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../commands.ts';
-import type { Supervised } from '../supervision.ts';
 import type { HostSwitch } from '../switch.ts';
 
 /** There is one check per second. */
@@ -13,27 +12,23 @@ const checksAfterStart = 10;
 
 export interface Guard {
   readonly checksBetween: number;
-  readonly isUrgent?: boolean;
+  readonly isUrgent: boolean;
   apply(): Promise<void>;
 }
 
-/** Needs only a running switch, so no other work of the host can keep a guard's flows out. */
-export function supervisedGuard(host: HostSwitch, guard: Guard): Supervised {
-  let [checks, due, appliedIn] = [0, 0, ''];
-  return {
-    async ensure() {
-      if (!host.isSwitching) return [];
-      const { life } = host;
-      if (life !== appliedIn) due = checksAfterStart;
-      appliedIn = life;
-      checks++;
-      if (guard.isUrgent === true || checks % guard.checksBetween === 0) due ||= 1;
-      if (due === 0) return [];
-      // A failure stays due, so the next check cannot report a false success.
-      await guard.apply();
-      due--;
-      return [];
-    },
+/** Returns the guard's check. `generation` changes whenever the bridge may have lost flows. */
+export function scheduleGuard(guard: Guard, generation: () => string): () => Promise<void> {
+  let [checks, due, seen] = [0, 0, ''];
+  return async () => {
+    const current = generation();
+    if (current !== seen) due = checksAfterStart;
+    seen = current;
+    checks++;
+    if (guard.isUrgent || checks % guard.checksBetween === 0) due ||= 1;
+    if (due === 0) return;
+    // A failure stays due, so the next check cannot report a false success.
+    await guard.apply();
+    due--;
   };
 }
 
