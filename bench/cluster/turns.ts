@@ -91,7 +91,8 @@ export async function transfer(
     if (direction === 'download') await runTool(['diff', '-rq', files.folder, copy]);
     return figures;
   } finally {
-    fs.rmSync(copy, { recursive: true, force: true });
+    // An interrupted client may still be writing.
+    fs.rmSync(copy, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
