@@ -38,12 +38,12 @@ export class TunnelAddress {
     const { uplink, options } = this.host;
     const nowMs = options.clock.monotonicMs();
     if (uplink === undefined || nowMs - this.checkedAtMs < checkEveryMs) return;
-    this.checkedAtMs = nowMs;
     await this.host.keepNic();
     const isOwnSwitch = this.host.datapath === 'netdev';
     const device = isOwnSwitch ? this.host.names.uplink : uplink.device;
     if (isOwnSwitch) await this.announce(device, uplink.address, nowMs);
     await this.listen(device, peers);
+    this.checkedAtMs = nowMs;
   }
 
   private async announce(bridge: string, address: string, nowMs: number): Promise<void> {
