@@ -4,6 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { KeyedLocks } from '#common';
 import type { Model } from '../../ovn/model.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
@@ -47,6 +48,8 @@ export function externalAddressesOf(
 
 export class ExternalTrafficCounter {
   private readonly host: HostSwitch;
+  /** A renewal must not write older addresses after newer ones. */
+  private readonly locks = new KeyedLocks();
   private desired = noExternalAddresses;
   /** The flows in the bridges; undefined if they are unknown. */
   private written: Flows | undefined;
@@ -55,16 +58,20 @@ export class ExternalTrafficCounter {
     this.host = host;
   }
 
-  async ensure(desired: ExternalAddresses): Promise<void> {
-    if (JSON.stringify(desired) === JSON.stringify(this.desired)) return;
-    await this.apply(desired);
-    this.desired = desired;
+  ensure(desired: ExternalAddresses): Promise<void> {
+    return this.locks.within('flows', async () => {
+      if (JSON.stringify(desired) === JSON.stringify(this.desired)) return;
+      await this.apply(desired);
+      this.desired = desired;
+    });
   }
 
   /** Writes all flows again, because a restarted switch has none. */
-  async renew(): Promise<void> {
-    this.written = undefined;
-    if (this.desired.macs.length > 0) await this.apply(this.desired);
+  renew(): Promise<void> {
+    return this.locks.within('flows', async () => {
+      this.written = undefined;
+      if (this.desired.macs.length > 0) await this.apply(this.desired);
+    });
   }
 
   async read(): Promise<readonly TrafficCount[]> {
