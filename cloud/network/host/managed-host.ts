@@ -131,7 +131,7 @@ export class LocalHost implements ManagedHost {
     return this.recorded('switch', () => this.locks.within('switch', () => this.check()));
   }
 
-  /** Each has a timer of its own, so that a part that fails holds up no other. */
+  /** Each has a timer of its own, so that a part that fails skips no other. */
   get parts(): readonly Supervised[] {
     const locked = (work: () => Promise<void>) => () => this.locks.within('switch', work);
     const checks: Record<string, () => Promise<void>> = {
